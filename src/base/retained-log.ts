@@ -1,5 +1,4 @@
-// The usual size of a strict member's Raft log in memory. The memory budget of a process needs it
-// before the code of strict databases is loaded.
+// The usual size of a strict member's Raft log in memory.
 
 const MIB = 1024 * 1024;
 /** The range of the log in memory while no member lags. Within it, the log is half of the data. */

@@ -134,6 +134,7 @@ function conditionOf(served: Served, disk: HungDisk): MemberCondition {
     lacksVotes: ring!.keeper.decisions.lacksVotes || access.isPending,
     settings: strict && comparedSettings(served, false),
     impliedSettings: strict && comparedSettings(served, true),
+    containerDataBytes: strict?.containerLimit?.ownDataBytes,
     shards: strict?.shards?.map.all.length ?? 0,
     groups: [...strictCondition(served), ...ofCollections],
   };

@@ -8,7 +8,7 @@ import { MAX_REPLY_BYTES } from "../store/reply.ts";
 
 export function followStoreSettings(settings: Settings, store: EmbeddedStore): void {
   const setMaxMemory = () => {
-    store.setMaxMemory(settings.get("maxMemoryBytes"), settings.get("maxMemoryPolicy"));
+    store.setMaxMemory(settings.memoryLimitBytes, settings.get("maxMemoryPolicy"));
   };
   setMaxMemory();
   settings.onChange("maxMemoryBytes", setMaxMemory);

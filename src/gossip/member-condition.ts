@@ -64,6 +64,8 @@ export interface MemberCondition extends WriteFindings {
    * strict databases, and up to release 0.9.0.
    */
   readonly impliedSettings?: Readonly<Record<string, string>> | undefined;
+  /** The bytes of data that the container of a strict member holds. Omitted up to release 0.9.0. */
+  readonly containerDataBytes?: number | undefined;
   /** The number of strict shards, or 0 without shards. */
   readonly shards: number;
   readonly groups: readonly GroupCondition[];

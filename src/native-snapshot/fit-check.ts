@@ -84,7 +84,7 @@ export class FitCheck implements StreamSink {
     const { settings, ownStore } = this.#parts;
     return {
       usedBytes: store.counter("usedBytes"),
-      maxMemoryBytes: settings.get("maxMemoryBytes"),
+      maxMemoryBytes: settings.memoryLimitBytes,
       ceilingBytes: settings.get("ceilingBytes"),
       evicts: settings.get("maxMemoryPolicy") !== "noeviction",
       pages: {

@@ -127,7 +127,8 @@ export class NestedCommands {
     if (this.#usesKernel && !isObserved && this.#host.isFree(client)) {
       may = CALL_FLAG.plain;
       if (!onlyReads && store.refusal === undefined) may |= CALL_FLAG.writes;
-      if (store.maxMemoryBytes === 0 && !this.#isFull) may |= CALL_FLAG.grows;
+      const isFree = store.maxMemoryBytes === 0 || store.containerLimit?.isFarFromLimit(store);
+      if (isFree && !this.#isFull) may |= CALL_FLAG.grows;
     }
     return may | this.#connection();
   }
@@ -388,15 +389,16 @@ export class NestedCommands {
    */
   #mayGrow(): boolean {
     const store = this.#store;
-    const [isFull, { allowsOom }] = [this.#isFull, this.rights];
-    if (this.#isOverLimit || (store.maxMemoryBytes === 0 && !isFull)) return true;
-    const mayGoOn = allowsOom || this.hasWritten;
-    if (isFull) return mayGoOn;
+    if (this.#isOverLimit) return true;
+    const mayGoOn = this.rights.allowsOom || this.hasWritten;
+    if (this.#isFull && !mayGoOn) return false;
+    if (store.maxMemoryBytes === 0) return true;
     if (!store.makeRoom(0) && !mayGoOn) return false;
     this.#isOverLimit = true;
     const excess = Math.max(store.maxMemoryBytes, this.#scriptBytes);
     const from = Math.max(store.maxMemoryBytes, store.counter("usedBytes"));
-    store.kernel.setMaxMemory(from + excess, POLICIES.noeviction);
+    const most = Math.min(from + excess, store.containerLimit?.scriptLimitFrom(from) ?? Infinity);
+    store.kernel.setMaxMemory(most, POLICIES.noeviction);
     return true;
   }
 

@@ -17,6 +17,10 @@ export interface RepairReport extends Omit<RepairOutcome, "member"> {
 export interface Machine {
   /** The `maxmemory` of the machine. The member's own setting holds its share. */
   readonly maxMemoryBytes: number;
+  /** The number by which this member divides the memory of the machine. */
+  readonly memoryDivisor: number;
+  /** False while the members load their data or import Redis's files. */
+  readonly isOpen: boolean;
   /** The client port that the members share. */
   readonly publicPort: number;
   /** Applies changes to this member, with its share of `maxmemory`. Throws SettingError. */

@@ -43,11 +43,13 @@ export function memoryUse({ store, strict, settings }: StoringNode): MemoryUse {
   const uses = tables.map((table) => {
     const own = capacityOf(table, settings, isAllStrict || table !== store);
     const ofContainer = capacityWith(table, store.containerLimit?.freeBytesFor(table) ?? Infinity);
-    const limit: MemoryUse["limit"] = ofContainer < own.bytes ? "container" : own.limit;
+    const isMeasured = ofContainer < own.bytes;
+    const isDerived = own.limit === "maxmemory" && settings.isLimitedByContainer;
+    const limit: MemoryUse["limit"] = isMeasured || isDerived ? "container" : own.limit;
     const capacityBytes = Math.floor(Math.min(own.bytes, ofContainer) + table.searchBytes);
     const usedPercent = (100 * Math.max(1, usedBy(table))) / Math.max(1, capacityBytes);
-    // No key is evicted for the sake of the container.
-    const canEvict = limit !== "container" && mayEvict(table, policy);
+    // No key is evicted because of the container's measured use.
+    const canEvict = !isMeasured && mayEvict(table, policy);
     let percent = usedPercent;
     if (canEvict && !policy.startsWith("volatile")) percent = 0;
     else if (canEvict && usedPercent >= WARNING_PERCENT) {
@@ -88,7 +90,9 @@ export function snapshotWarning(node: StoringNode): string | undefined {
   if (container === undefined || members === undefined || strict!.store === undefined) return;
   if (members.voters.length + members.learners.length < 2) return;
   const copyBytes = strict!.store.kernel.compactedBytes() + strict!.store.searchBytes;
-  if (copyBytes < container.limitBytes - container.usedBytes) return;
+  // The member gives up its Raft log for the copy.
+  const logBytes = strict!.group.log?.bytes ?? 0;
+  if (copyBytes < container.limitBytes - container.usedBytes + logBytes) return;
   return `${CANNOT_COPY}, because ${limitText(node, "container")} does not allow a second copy of the data. It may be killed if it falls behind. Delete keys, or raise the container's limit`;
 }
 
@@ -99,7 +103,7 @@ export const memoryRemedy = ({ settings, store }: StoringNode, { limit }: Memory
 /** Returns the name of a limit, and its value. */
 export function limitText({ settings, store }: StoringNode, limit: MemoryUse["limit"]): string {
   if (limit === "container") {
-    return `its container's memory limit (${bytesText(store.containerLimit!.container!.limitBytes)})`;
+    return `its container's memory limit (${store.containerLimit!.limitText})`;
   }
   const setBytes =
     limit === "isolate"

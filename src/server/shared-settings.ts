@@ -314,7 +314,7 @@ export class SharedSettings {
     const isMemory = name === "maxMemoryBytes";
     const machine = isMemory ? state.machine : undefined;
     const before = machine?.maxMemoryBytes ?? settings.get(name);
-    // Even an unchanged maxmemory turns off the limit that is derived from a container.
+    // Even an unchanged maxmemory of 0 turns off the limit that is derived from a container.
     if (value === before && !isMemory) return;
     const fields = { setting: setting.flag ?? name, value };
     try {

@@ -61,7 +61,7 @@ export function capacity(table: TableMemory): Capacity {
  */
 export function capacityOf(store: EmbeddedStore, settings: Settings, isStrict: boolean): Capacity {
   const share = isStrict && evicts(settings) ? EVICTION_SHARE : 1;
-  const maxMemoryBytes = settings.get("maxMemoryBytes");
+  const maxMemoryBytes = settings.memoryLimitBytes;
   const usedBytes = store.counter("usedBytes");
   const occupiedBytes = store.kernel.compactedBytes();
   const ceilingBytes = Math.min(settings.get("ceilingBytes"), store.sharedLimitBytes ?? Infinity);
@@ -133,7 +133,7 @@ export function dataLimitBytes(settings: Settings, sharedLimitBytes?: number): n
   const hasReserve = settings.get("dataFolder") !== "" || sharedLimitBytes !== undefined;
   return capacity({
     usedBytes: 0,
-    limitBytes: settings.get("maxMemoryBytes") || Infinity,
+    limitBytes: settings.memoryLimitBytes || Infinity,
     pageBytes: pageCapacity(ceiling, { hasReserve, isRing: true }),
     occupiedBytes: 0,
     spread: 1,

@@ -1,37 +1,47 @@
 /**
- * The memory limit that a server derives from the limit of its container. It only admits or refuses
- * the writes of clients. The kernel does not know it, so it never limits applying, copying or loading.
+ * Admits or refuses the writes of clients on a server in a container.
  *
- * The memory overhead of a process varies too much for a formula, so the limit is based on the
- * container's measured usage. A table can grow into the container's free memory, and into the pages
- * that it has used before, because those stay resident.
+ * The size of the data is limited like with --maxmemory (container-sizes.ts). That limit assumes the usual
+ * overhead of the processes, so the container's use is also measured. A write is refused if the table
+ * would grow into the margin. The pages that it has used before stay resident, so it can use them again.
+ * The measured use never causes an eviction, because deletions do not lower it.
  */
 import { bytesText } from "../base/quantity-texts.ts";
+import type { Settings } from "../base/settings/settings.ts";
+import { ceilingBytesFor, leastDataBytes, marginBytes } from "./container-sizes.ts";
 import type { KernelExports } from "./kernel/kernel.ts";
 
 /** The parts of an EmbeddedStore that the limit uses. */
 interface LimitedTable {
   readonly kernel: KernelExports;
   readonly searchBytes: number;
+  counter(name: "usedBytes"): number;
+  setCeilingError(text: string): void;
 }
 
-/** The hard limit of a container, and the memory that its processes cannot give back. In bytes. */
+/** The memory of a container, in bytes. Its processes may belong to several nested groups with limits. */
 export interface ContainerMemory {
+  /** The limit of the group with the least free memory, and what its processes cannot give back. */
   readonly limitBytes: number;
   readonly usedBytes: number;
+  /** The lowest limit of any group. */
+  readonly lowestBytes: number;
 }
 
 export interface ContainerLimitParts {
+  readonly settings: Settings;
   /** Returns undefined while the limit does not apply. */
   measure(): ContainerMemory | undefined;
   /** Returns the node's own table, and that of the strict databases if there is one. */
   tables(): readonly LimitedTable[];
-  /** Returns the memory of the Raft log that the strict databases retain, in bytes. */
-  logBytes(): number;
   /** The number of nodes that share the container, each in a process of its own. */
   readonly members: number;
-  /** Redis's error, with which the limit's own error starts. */
-  readonly oomError: string;
+  /** The start of the limit's error, which the name of the limit follows. */
+  readonly errorStart: string;
+  /** Returns the error of the node's own table at --memory-ceiling. */
+  usualCeilingError(): string;
+  /** Returns true if the eviction policy can evict keys of a table. */
+  mayEvict(table: LimitedTable): boolean;
   /** Called when `isGuarding` has changed. */
   guardChanged(): void;
   /** Returns false if all databases are strict, so that the node's own table stays empty. */
@@ -45,21 +55,18 @@ export interface ContainerLimitParts {
 }
 
 const MIB = 1024 * 1024;
-/** The memory that writes leave free, for buffers and snapshots: a share of the data and the log. */
-const MARGIN = { share: 0.13, minBytes: 4 * MIB, maxBytes: 256 * MIB } as const;
-/**
- * A process grows by this much when it first runs other commands, such as deletions. The margin
- * covers that, up to a share of the data.
- */
-const WARM_UP = { bytes: 16 * MIB, maxShare: 0.17 } as const;
-/** A process saves memory once less than `from` bytes are free for it, until `until` bytes are. */
-const TIGHT_BYTES = { from: 40 * MIB, until: 64 * MIB } as const;
-/** From this share of its capacity on, a table leaves less space to deleted and overwritten data. */
-const DENSE_SHARE = 0.9;
-/** The kernel takes its budget as a 32-bit number. */
-const MAX_BUDGET_BYTES = 2 ** 32 - 1;
-/** The used shares of the margin at which the container counts as short of memory, and as exhausted. */
-const USED_MARGIN = { short: 1 / 4, exhausted: 2 / 3 } as const;
+/** A process saves memory once less than `from` bytes are free for it beside the margin, until `until` are. */
+const TIGHT_BYTES = { from: 4 * MIB, until: 24 * MIB } as const;
+/** The container is short of memory once this share of the margin is used. */
+const SHORT_SHARE = 1 / 4;
+/** With less free memory, the container is exhausted, and refuses even the writes that need no new pages. */
+const EXHAUSTED_BYTES = { container: 8 * MIB, member: 4 * MIB } as const;
+/** From this share of its limit on, a cache replaces its data and hardly grows. */
+const FILLED_SHARE = 0.9;
+/** A script that has begun to write may exceed the size of the data by this share of the margin. */
+const SCRIPT_SHARE = 1 / 4;
+/** Below this share of the size of the data, scripts write without a check before each command. */
+const UNCHECKED_SHARE = 3 / 4;
 /** The use is measured again after writes that could have taken this share of the free memory. */
 const UNMEASURED_SHARE = 1 / 16;
 const MIN_UNMEASURED_BYTES = 256 * 1024;
@@ -67,7 +74,7 @@ const MIN_UNMEASURED_BYTES = 256 * 1024;
 const SMALL_WRITE_BYTES = 128 * 1024;
 
 export const CONTAINER_REMEDY =
-  "Delete keys, or raise the container's limit. To turn this limit off, set --maxmemory, which may be 0. An eviction policy also needs --maxmemory";
+  "Delete keys, or raise the container's limit. To turn this limit off, set --maxmemory 0";
 
 export class ContainerLimit {
   /** True while the kernel must hand the commands of clients to the host, which admits them. */
@@ -76,14 +83,15 @@ export class ContainerLimit {
   isFull = false;
   /** True if what the limit does not refuse, such as deletions, has taken a part of the margin. */
   isShort = false;
+  /** The size of the data that this node's share of its container holds, in bytes. */
+  ownDataBytes: number | undefined;
   readonly #parts: ContainerLimitParts;
   /** The most pages that each table had held at any measurement, in bytes. */
   readonly #peaks = new WeakMap<LimitedTable, number>();
   #container: ContainerMemory | undefined;
-  /** The container's free memory without the margin, at the latest measurement. May be negative. */
-  #freeBytes = Number.POSITIVE_INFINITY;
-  /** True if the margin is nearly gone. Writes then fail even if the table has unused pages. */
-  #isExhausted = false;
+  #marginBytes = 0;
+  /** Describes the ceiling that the kernel has, once it has been lowered. */
+  #ceiling: string | undefined;
   /** True if the usual amount of garbage would not fit into the container. */
   #isTight = false;
   /** The size of the writes after which the use is measured again. */
@@ -99,47 +107,107 @@ export class ContainerLimit {
     return this.#container;
   }
 
+  /** True if the limit of the data is that of a strict member with a smaller container. */
+  get isOfOtherMember(): boolean {
+    const { isLimitedByContainer, memoryLimitBytes } = this.#parts.settings;
+    return isLimitedByContainer && memoryLimitBytes < (this.ownDataBytes ?? Infinity);
+  }
+
+  /** The value of the limit, for messages. */
+  get limitText(): string {
+    return this.isOfOtherMember
+      ? "of another strict member"
+      : bytesText(this.#container?.limitBytes ?? 0);
+  }
+
   get error(): string {
-    const limit = bytesText(this.#container?.limitBytes ?? 0);
-    return `${this.#parts.oomError} The limit that was reached is the memory limit of the container (${limit}), not maxmemory. ${CONTAINER_REMEDY}.`;
+    return `${this.#parts.errorStart}the memory limit of the container (${this.limitText}), not maxmemory. ${CONTAINER_REMEDY}.`;
   }
 
-  /** Returns the bytes of pages by which a table can grow. The result may be negative. */
+  /** Returns the bytes of pages by which the measured use lets a table grow. The result may be negative. */
   freeBytesFor(table: LimitedTable): number {
-    if (this.container === undefined) return Number.POSITIVE_INFINITY;
-    const freeBytes = this.#freeBytes + (this.#peaks.get(table) ?? 0) - heldBy(table);
-    return this.#isExhausted ? Math.min(0, freeBytes) : freeBytes;
+    const { container } = this;
+    if (container === undefined) return Number.POSITIVE_INFINITY;
+    const { settings, members } = this.#parts;
+    const freeBytes = container.limitBytes - container.usedBytes;
+    const lastBytes = freeBytes - EXHAUSTED_BYTES.container - members * EXHAUSTED_BYTES.member;
+    if (lastBytes <= 0) return 0;
+    const dataBytes = dataIn(table);
+    const residentBytes = (this.#peaks.get(table) ?? 0) - heldBy(table);
+    const isFilled = dataBytes >= FILLED_SHARE * (settings.memoryLimitBytes || Infinity);
+    if (isFilled && this.#parts.mayEvict(table)) return lastBytes + residentBytes;
+    const leastBytes = leastDataBytes(container.lowestBytes) / members - dataBytes;
+    return Math.max(
+      Math.max(0, freeBytes - this.#marginBytes) + residentBytes,
+      Math.min(leastBytes, lastBytes),
+    );
   }
 
-  /** Returns true if a write of this size fits into a table. May move records. */
+  /** Returns true if the measured use allows a write of this size to a table. May move records. */
   admits(table: LimitedTable, bytes: number): boolean {
     // The request is held in a buffer while its data is stored.
     const neededBytes = Math.max(2 * bytes, SMALL_WRITE_BYTES);
     this.#unmeasuredBytes -= bytes;
     const missingBytes = neededBytes - this.freeBytesFor(table);
     if (missingBytes <= 0) return true;
-    if (this.#isExhausted) return false;
     table.kernel.shrinkTo(Math.max(0, table.kernel.heldBytes() - missingBytes));
     return neededBytes <= this.freeBytesFor(table);
+  }
+
+  /** Returns true if only the container limits a table, and the table is far from that limit. */
+  isFarFromLimit(table: LimitedTable): boolean {
+    const { isLimitedByContainer, memoryLimitBytes } = this.#parts.settings;
+    return isLimitedByContainer && dataIn(table) < UNCHECKED_SHARE * memoryLimitBytes;
+  }
+
+  /** Returns the size to which a running script may take a table whose limit or size is `bytes`. */
+  scriptLimitFrom(bytes: number): number {
+    const excessBytes = (this.#marginBytes * SCRIPT_SHARE) / this.#parts.members;
+    return Math.max(bytes, this.ownDataBytes ?? Infinity) + excessBytes;
   }
 
   /** Must be called before the kernel runs `bytes` of a client's input on the node's own table. */
   beforeInput(table: LimitedTable, bytes: number): void {
     // The host's commands can fill the margin with garbage between two ticks.
-    if (this.isGuarding || this.isShort) this.#parts.heap.collectGarbage();
+    if (this.isShort) this.#parts.heap.collectGarbage();
     if (this.isGuarding || this.admits(table, bytes)) return;
     this.isFull = this.#isFull(table);
     this.#guard(true);
   }
 
+  /** Makes the next use of `container` measure again. */
+  expire(): void {
+    this.#unmeasuredBytes = 0;
+  }
+
   /** Must be called several times per second, and when measure() may start or stop to apply. */
   tick(table: LimitedTable): void {
-    this.#unmeasuredBytes = 0;
+    this.#lowerCeiling(table);
     this.isFull = this.#isFull(table);
     this.#guard(this.isFull);
     this.#parts.heap.saveMemory(this.#isTight);
     // A strict member has just released its log, and an idle process would not collect that.
     if (this.isShort) this.#parts.heap.collectGarbage();
+  }
+
+  /**
+   * Bounds all pages of the node's own table, because its buffers for requests, replies and changes stay
+   * resident too. The kernel's errors then name the container.
+   */
+  #lowerCeiling(table: LimitedTable): void {
+    const { settings, members } = this.#parts;
+    const usualBytes = settings.get("ceilingBytes");
+    const dataBytes = this.ownDataBytes ?? Infinity;
+    const bytes = Math.min(usualBytes, ceilingBytesFor(dataBytes, this.#marginBytes, members));
+    const isLowered = bytes < usualBytes;
+    const error = isLowered ? this.error : this.#parts.usualCeilingError();
+    const state = `${bytes} ${settings.isLimitedByContainer} ${error}`;
+    if (state === this.#ceiling || (!isLowered && this.#ceiling === undefined)) return;
+    this.#ceiling = state;
+    table.kernel.setCeiling(bytes, isLowered && settings.isLimitedByContainer ? 2 : 0);
+    // Data that was loaded or written under a higher limit can still be read and deleted.
+    table.kernel.keepWorkingRoom();
+    table.setCeilingError(error);
   }
 
   #isFull(table: LimitedTable): boolean {
@@ -153,34 +221,20 @@ export class ContainerLimit {
   }
 
   #measure(): void {
-    const { measure, tables, logBytes, members } = this.#parts;
-    let dataBytes = members * logBytes();
+    const { measure, tables, members } = this.#parts;
     for (const table of tables()) {
-      const peak = Math.max(this.#peaks.get(table) ?? 0, heldBy(table));
-      this.#peaks.set(table, peak);
-      dataBytes += members * peak;
+      this.#peaks.set(table, Math.max(this.#peaks.get(table) ?? 0, heldBy(table)));
     }
     this.#container = measure();
-    const { limitBytes = Number.POSITIVE_INFINITY, usedBytes = 0 } = this.#container ?? {};
-    const margin = marginFor(dataBytes, members);
-    this.#freeBytes = limitBytes - usedBytes - margin;
-    this.isShort = this.#freeBytes < -margin * USED_MARGIN.short;
-    this.#isExhausted = this.#freeBytes < -margin * USED_MARGIN.exhausted;
-    const tightBytes = this.#isTight ? TIGHT_BYTES.until : TIGHT_BYTES.from;
-    this.#isTight = this.isShort || limitBytes - usedBytes < members * tightBytes;
-    for (const table of this.#container === undefined ? [] : tables()) {
-      const budget = DENSE_SHARE * (this.#peaks.get(table)! + this.#freeBytes / members);
-      table.kernel.setMemoryBudget(Math.max(MIB, Math.min(budget, MAX_BUDGET_BYTES)));
-    }
-    const shareBytes = (this.#freeBytes * UNMEASURED_SHARE) / members;
+    const { limitBytes = Infinity, usedBytes = 0, lowestBytes = 0 } = this.#container ?? {};
+    this.#marginBytes = marginBytes(lowestBytes, members);
+    const freeBytes = limitBytes - usedBytes - this.#marginBytes;
+    this.isShort = freeBytes < -this.#marginBytes * SHORT_SHARE;
+    this.#isTight = freeBytes < members * (this.#isTight ? TIGHT_BYTES.until : TIGHT_BYTES.from);
+    const shareBytes = (freeBytes * UNMEASURED_SHARE) / members;
     this.#unmeasuredBytes = Math.max(MIN_UNMEASURED_BYTES, shareBytes);
   }
 }
 
-function marginFor(dataBytes: number, members: number): number {
-  const forData = Math.min(dataBytes * MARGIN.share, MARGIN.maxBytes);
-  const forProcesses = Math.min(dataBytes * WARM_UP.maxShare, members * WARM_UP.bytes);
-  return Math.max(MARGIN.minBytes, forData, forProcesses);
-}
-
 const heldBy = (table: LimitedTable): number => table.kernel.heldBytes() + table.searchBytes;
+const dataIn = (table: LimitedTable): number => table.counter("usedBytes") + table.searchBytes;

@@ -259,7 +259,7 @@ export class StrictKeyspace implements Keyspace {
 
   /** True if this member refuses its clients' writes for lack of memory. It still applies the log. */
   get isFull(): boolean {
-    const bytes = minFreeBytes(this.#parts.settings.get("maxMemoryBytes"));
+    const bytes = minFreeBytes(this.#parts.settings.memoryLimitBytes);
     return this.#proposals.memoryError(bytes) !== undefined;
   }
 

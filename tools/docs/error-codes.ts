@@ -28,6 +28,10 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
       "DATA_FOREIGN OTHER_CLUSTER",
       "The directory belongs to another application, node or cluster. Use an empty one, or [grow from a standalone node](../operations/resizing.md#grow-from-one-member). If only [one file](failures.md#damaged-and-missing-files) does, restore the directory.",
     ],
+    [
+      "CONTAINER_TOO_SMALL",
+      "The processes of `--members` do not fit into [the container](../operations/memory.md#in-a-container). Raise its limit.",
+    ],
     ["DATA_MEMBERS", "The directory needs `--members`."],
     ["DATA_CORRUPT", "A file is [damaged or missing](failures.md#damaged-and-missing-files)."],
     ["DATA_NEWER STRICT_BAD_ENTRY", "A later release wrote the data. Start that release."],

@@ -229,7 +229,7 @@ export const DATA_SETTINGS = {
     redisNames: ["maxmemory"],
     atRunTime: true,
     description:
-      "Memory limit for the data, including keys, values and the index. With 0, only --memory-ceiling applies. If neither is set, `ringlet serve` refuses writes near the memory limit of its container.",
+      "Memory limit for the data, including keys, values and the index. `ringlet serve` lowers it to what its container holds, unless it is set to 0. With 0, only --memory-ceiling applies.",
   },
   maxMemoryPolicy: {
     type: "choice",

@@ -35,6 +35,7 @@ export class Settings {
   changeCount = 0;
   readonly #defaults: Partial<SettingValues>;
   readonly #explicit = new Set<SettingName>();
+  #containerBytes = Infinity;
 
   /** `initial` overrides `defaults`, which override the built-in defaults. Throws SettingError. */
   constructor(
@@ -124,6 +125,23 @@ export class Settings {
   /** Applies a value that the cluster has decided, even if clients cannot change the setting. */
   impose<N extends SettingName>(name: N, value: SettingValues[N]): void {
     if (value !== this.#values[name]) this.#change(name, value);
+  }
+
+  /** The lower of `maxMemoryBytes` and the data that the container holds. 0 means no limit. */
+  get memoryLimitBytes(): number {
+    return this.isLimitedByContainer ? this.#containerBytes : this.#values.maxMemoryBytes;
+  }
+
+  get isLimitedByContainer(): boolean {
+    const { maxMemoryBytes, ceilingBytes } = this.#values;
+    return this.#containerBytes < Math.min(maxMemoryBytes || Infinity, ceilingBytes);
+  }
+
+  /** Sets the size of the data that the container holds, and notifies the listeners of `maxMemoryBytes`. */
+  limitToContainer(bytes: number): void {
+    if (bytes === this.#containerBytes) return;
+    this.#containerBytes = bytes;
+    this.#change("maxMemoryBytes", this.#values.maxMemoryBytes);
   }
 
   /** Calls `listener` with the new value after each change of a setting. */

@@ -38,6 +38,8 @@ export interface MemberStart {
   readonly statsAddress: HostPort | undefined;
   /** The settings that have changed since the supervisor started. */
   readonly changes: Partial<SettingValues>;
+  /** True if the server already takes clients. Otherwise the supervisor calls open() later. */
+  readonly isOpen: boolean;
   /** The machine's RDB file, if it has one. */
   readonly rdb: { readonly target: SaveTarget; readonly status: SaveStatus } | undefined;
 }
@@ -95,6 +97,8 @@ export interface MemberCalls {
   describeData(): MemberData;
   /** Serves the connection whose handle comes with the call. */
   adopt(entrance: Entrance, handle?: object): void;
+  /** Reports that the data is loaded, and that the server takes clients. */
+  open(): void;
   /** Does nothing. Its reply shows that all earlier calls have been handled or lost. */
   ping(): void;
   configure(changes: Partial<SettingValues>): void;

@@ -145,6 +145,7 @@ export class LocalMembers {
   open(): void {
     this.#phase = "running";
     this.#saves?.open();
+    for (const { channel } of this.#all) channel?.notify("open");
     for (const child of this.#all) this.#report(child);
     this.#advance();
   }
@@ -206,6 +207,7 @@ export class LocalMembers {
       machine: plan.machine,
       publicPort: plan.publicPort,
       statsAddress: plan.statsAddress,
+      isOpen: this.isOpen,
       options: {
         ...options,
         settings: { ...options.settings, ...this.#reloaded },

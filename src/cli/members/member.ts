@@ -99,6 +99,9 @@ export function runMember(): void {
 
 class Member implements Machine {
   maxMemoryBytes = 0;
+  /** A member learns its share of the memory after it has loaded its data. */
+  memoryDivisor = 1;
+  isOpen = false;
   readonly #supervisor: Channel<SupervisorCalls>;
   readonly #unixBuffers = new SharedBuffers(true);
   #start!: MemberStart;
@@ -113,8 +116,6 @@ class Member implements Machine {
   #rdbFile: NodeRdbFile | undefined;
   #wholeServer: WholeServer | undefined;
   #hasLeft = false;
-  /** Divides the machine's memory limit. A member learns its share after it has loaded its data. */
-  #memoryDivisor = 1;
 
   constructor() {
     const calls: MemberCalls = {
@@ -131,6 +132,10 @@ class Member implements Machine {
         isSaveDeclined: this.#rdbFile?.isSaveDeclined === true,
       }),
       adopt: (entrance, handle) => this.#adopt(entrance, handle!),
+      open: () => {
+        this.isOpen = true;
+        this.#node?.served.node.wake();
+      },
       ping: () => {},
       configure: (changes) => this.apply(changes),
       reconfigure: (changes) => {
@@ -203,14 +208,14 @@ class Member implements Machine {
   #withShare(settings: Partial<SettingValues>): Partial<SettingValues> {
     const { maxMemoryBytes } = settings;
     if (!maxMemoryBytes) return settings;
-    const share = Math.floor(maxMemoryBytes / this.#memoryDivisor);
+    const share = Math.floor(maxMemoryBytes / this.memoryDivisor);
     return { ...settings, maxMemoryBytes: Math.max(1, share) };
   }
 
   #divideMemory(divisor: number): void {
     const settings = this.#settings!;
     const wasChanged = settings.changed.has("maxMemoryBytes");
-    this.#memoryDivisor = divisor;
+    this.memoryDivisor = divisor;
     settings.setAll(this.#withShare({ maxMemoryBytes: this.maxMemoryBytes }));
     // The machine's limit is the same as before, so CONFIG REWRITE has nothing to store.
     if (!wasChanged) settings.changed.delete("maxMemoryBytes");
@@ -219,6 +224,7 @@ class Member implements Machine {
   async #run(given: MemberStart): Promise<string | undefined> {
     const { index, machine, options, changes } = given;
     this.#start = given;
+    this.isOpen = given.isOpen;
     this.#changes = changes;
     // A password from CONFIG SET must not look like a changed flag. #attach() applies it.
     const { password: _, ...others } = changes;

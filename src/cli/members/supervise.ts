@@ -6,8 +6,9 @@ import { isDynomiteFile } from "../../conf/configuration.ts";
 import { logDiagnostic } from "../../conf/diagnostic.ts";
 import { MAX_PEERS } from "../../ring/placement/peer-list.ts";
 import { requireSecret } from "../../runtime/node/cluster/require-secret.ts";
-import { limitingContainer, warnOfContainerMemory } from "../../runtime/node/container-memory.ts";
+import { warnOfContainerMemory } from "../../runtime/node/container-memory.ts";
 import { listenWithStatsSettings } from "../../runtime/node/net/http-doors.ts";
+import { containerBytesFor, requireContainerFor } from "../../runtime/node/server-container.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { doorTls } from "../../runtime/node/tls/settings.ts";
 import { unknownVariables } from "../arguments/environment.ts";
@@ -79,7 +80,8 @@ class Supervisor {
     const machine = { members: await this.#openFolder(settings), isAlone: isAlone(options) };
     const [folder, isNew] = [settings.get("dataFolder"), this.#folder?.members === undefined];
     const files = checkRedisFiles(options.redisFiles, { ...machine, folder, isNew }, log);
-    if (limitingContainer(options.settings) === undefined) {
+    requireContainerFor(options.settings, machine.members);
+    if (containerBytesFor(options.settings) === undefined) {
       const where = { members: machine.members, isCluster: !machine.isAlone };
       warnOfContainerMemory(settings, log, where);
     }

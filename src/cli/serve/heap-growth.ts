@@ -6,6 +6,7 @@
 // garbage accumulate for half an hour, which doubles the resident memory and looks like a leak.
 import { watchMemory } from "../../runtime/node/cgroups.ts";
 import { isHeapGrowthGiven, setHeapGrowth } from "../../runtime/node/heap-pacing.ts";
+import { marginBytes } from "../../store/container-sizes.ts";
 
 const MAX_PERCENT = 400;
 /** The most that the flag lets the heap grow, in bytes and as a share of the heap's limit. */
@@ -27,8 +28,8 @@ export function allowHeapGrowth(): void {
   const collections = new FullCollections();
   const container = watchMemory();
   const freeBytes = (): number => {
-    const { limitBytes = Number.POSITIVE_INFINITY, usedBytes = 0 } = container?.() ?? {};
-    return Math.max(0, limitBytes - usedBytes);
+    const { limitBytes = Number.POSITIVE_INFINITY, usedBytes = 0 } = container() ?? {};
+    return Math.max(0, limitBytes - usedBytes - marginBytes(limitBytes, 1));
   };
   let current = 0;
   const adapt = (): void => {

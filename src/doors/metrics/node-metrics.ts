@@ -20,7 +20,7 @@ export function addNodeMetrics(
   dispatcher: Dispatcher,
   door: RespDoor,
 ): void {
-  const { access, store, clients, statistics, facts, runtime } = dispatcher;
+  const { access, settings, clients, statistics, facts, runtime } = dispatcher;
   const startedAt = runtime.now();
   metrics.add({
     name: "ringlet_build",
@@ -197,7 +197,7 @@ export function addNodeMetrics(
     type: "gauge",
     unit: "bytes",
     help: "The maxmemory setting, or 0 if there is no limit.",
-    read: () => store.maxMemoryBytes,
+    read: () => settings.get("maxMemoryBytes"),
   });
   metrics.add({
     name: "ringlet_memory_capacity_bytes",

@@ -203,7 +203,7 @@ class Replica implements Primary, Target {
     try {
       return await work();
     } finally {
-      store.setMaxMemory(settings.get("maxMemoryBytes"), settings.get("maxMemoryPolicy"));
+      store.setMaxMemory(settings.memoryLimitBytes, settings.get("maxMemoryPolicy"));
     }
   }
 

@@ -21,39 +21,50 @@ export function cpuLimit(read: ReadFile = readOrEmpty): number {
 
 /** Returns the bytes at which the process is killed, Infinity, or undefined without readable cgroups. */
 export function memoryLimit(read: ReadFile = readOrEmpty): number | undefined {
-  const limits = foldersOf("memory", read).map(
-    (folder) => read(`${folder}/memory.max`) || read(`${folder}/memory.limit_in_bytes`),
-  );
-  return limits.some(Boolean) ? lowest(limits.map(Number)) : undefined;
-}
-
-/**
- * Returns a function that measures the cgroup with the lowest memory limit. Returns undefined if there
- * is no limit, or if the processes can swap instead of being killed.
- */
-export function watchMemory(read: ReadFile = readOrEmpty): (() => CgroupMemory) | undefined {
-  const folders = foldersOf("memory", read);
-  const limitOf = (folder: string) =>
-    lowest([Number(read(`${folder}/memory.max`) || read(`${folder}/memory.limit_in_bytes`))]);
-  const limited = folders.filter((folder) => limitOf(folder) < NO_LIMIT_BYTES);
-  if (limited.length === 0 || canSwap(folders, read)) return undefined;
-  // The limits are read each time, because a container can be resized.
-  return () => {
-    const limits = limited.map(limitOf);
-    const limitBytes = Math.min(...limits);
-    const stat = read(`${limited[limits.indexOf(limitBytes)]}/memory.stat`);
-    const lines = [...stat.matchAll(UNRECLAIMABLE[stat.includes("total_rss") ? "v1" : "v2"])];
-    const usedBytes = lines.reduce((sum, [, bytes]) => sum + Number(bytes), 0);
-    return { limitBytes, usedBytes: usedBytes || undefined };
-  };
+  const folders = memoryFolders(read);
+  if (folders.length === 0) return undefined;
+  const limits = folders.map((folder) => Number(hardLimitOf(folder, read)));
+  return lowest([...limits, inheritedLimit(folders.at(-1)!, "memory", read)]);
 }
 
 export interface CgroupMemory {
+  /** The limit of the group with the least free memory. */
   readonly limitBytes: number;
-  /** The memory without the file cache. Undefined if the cgroup does not report it. */
+  /** The memory of that group without the file cache. Undefined if the group does not report it. */
   readonly usedBytes: number | undefined;
+  /** The lowest limit of any group. */
+  readonly lowestBytes: number;
 }
 
+/**
+ * Returns a function that measures the groups of the process. That function returns undefined while
+ * there is no limit, or while the processes can swap without a bound instead of being killed.
+ */
+export function watchMemory(read: ReadFile = readOrEmpty): () => CgroupMemory | undefined {
+  // Deno would ask for the permission to read the files.
+  if ("Deno" in globalThis) return () => undefined;
+  let limited: string[] = [];
+  let searchAtMs = 0;
+  return () => {
+    if (performance.now() >= searchAtMs) {
+      limited = limitedFolders(read);
+      searchAtMs = performance.now() + SEARCH_MS;
+    }
+    // The limits are read each time, because a container can be resized.
+    const groups = limited
+      .map((folder) => measureGroup(folder, read))
+      .filter(({ limitBytes }) => limitBytes < Infinity);
+    const freeIn = ({ limitBytes, usedBytes = 0 }: GroupMemory) => limitBytes - usedBytes;
+    const [tightest] = groups.sort((a, b) => freeIn(a) - freeIn(b));
+    const lowestBytes = lowest(groups.map(({ limitBytes }) => limitBytes));
+    return tightest && { ...tightest, lowestBytes };
+  };
+}
+
+type GroupMemory = Omit<CgroupMemory, "lowestBytes">;
+
+/** A group can get its first limit at any time, so all groups are read again after this long. */
+const SEARCH_MS = 1000;
 /** Cgroups v1 report a missing limit as about 2^63. */
 const NO_LIMIT_BYTES = 2 ** 62;
 /** The lines of memory.stat whose memory the kernel cannot reclaim without swap. */
@@ -62,20 +73,61 @@ const UNRECLAIMABLE = {
   v2: /^(?:anon|shmem|sock|pagetables|slab_unreclaimable) (\d+)$/gm,
 } as const;
 
-function canSwap(folders: readonly string[], read: ReadFile): boolean {
+/** Returns the groups that have a limit. The outermost visible group stands in for its hidden parents. */
+function limitedFolders(read: ReadFile): string[] {
+  const folders = memoryFolders(read);
+  const limited = folders.filter(
+    (folder, depth) =>
+      ownLimitOf(folder, read) < Infinity ||
+      (depth === 0 && lowest([inheritedLimit(folder, "memory", read)]) < Infinity),
+  );
+  return limited.length === 0 || swapsFreely(folders, read) ? [] : limited;
+}
+
+function measureGroup(folder: string, read: ReadFile): GroupMemory {
+  const stat = read(`${folder}/memory.stat`);
+  const lines = [...stat.matchAll(UNRECLAIMABLE[stat.includes("total_rss") ? "v1" : "v2"])];
+  const usedBytes = lines.reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+  const limitBytes = lowest([
+    ownLimitOf(folder, read),
+    inheritedLimit(folder, "memory", () => stat),
+  ]);
+  return { limitBytes, usedBytes: usedBytes || undefined };
+}
+
+/** Above memory.high, the kernel delays the process until it hardly runs. */
+const ownLimitOf = (folder: string, read: ReadFile): number =>
+  lowest([hardLimitOf(folder, read), read(`${folder}/memory.high`)].map(Number));
+
+const hardLimitOf = (folder: string, read: ReadFile): string =>
+  read(`${folder}/memory.max`) || read(`${folder}/memory.limit_in_bytes`);
+
+/** Returns the lowest limit of a group and its ancestors, even hidden ones. Only cgroups v1 report it. */
+function inheritedLimit(folder: string, kind: "memory" | "memsw", read: ReadFile): number {
+  const line = new RegExp(`^hierarchical_${kind}_limit (\\d+)$`, "m");
+  return Number(line.exec(read(`${folder}/memory.stat`))?.[1]);
+}
+
+/** Returns the visible groups with the memory controller, the outermost first. */
+const memoryFolders = (read: ReadFile): string[] =>
+  foldersOf("memory", read).filter((folder) => hardLimitOf(folder, read) !== "");
+
+function swapsFreely(folders: readonly string[], read: ReadFile): boolean {
   if (!/^SwapTotal:\s*[1-9]/m.test(read("/proc/meminfo"))) return false;
+  const own = folders.at(-1)!;
+  const swappiness = read(`${own}/memory.swappiness`) || read("/proc/sys/vm/swappiness");
+  if (swappiness.trim() === "0" || inheritedLimit(own, "memsw", read) < NO_LIMIT_BYTES)
+    return false;
   return !folders.some((folder) => {
-    const withSwap = read(`${folder}/memory.memsw.limit_in_bytes`);
-    const isSame = withSwap !== "" && withSwap === read(`${folder}/memory.limit_in_bytes`);
-    return (
-      (isSame && Number(withSwap) < NO_LIMIT_BYTES) ||
-      read(`${folder}/memory.swap.max`).trim() === "0"
-    );
+    const bound =
+      read(`${folder}/memory.swap.max`) || read(`${folder}/memory.memsw.limit_in_bytes`);
+    return Number.parseInt(bound, 10) < NO_LIMIT_BYTES;
   });
 }
 
-/** Ignores the values that mean no limit: "max", -1 and a missing file. */
-const lowest = (limits: number[]): number => Math.min(...limits.filter((limit) => limit > 0));
+/** Ignores the values that mean no limit: "max", -1, about 2^63 and a missing file. */
+const lowest = (limits: number[]): number =>
+  Math.min(...limits.filter((limit) => limit > 0 && limit < NO_LIMIT_BYTES));
 
 /** Returns the directories of the process's cgroup and of its ancestors, in cgroups v1 and v2. */
 function foldersOf(controller: string, read: ReadFile): string[] {

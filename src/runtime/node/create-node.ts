@@ -26,7 +26,7 @@ import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { requireBucketKey } from "./bucket-key.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
-import { limitToContainer, loadBytesFor, warnOfContainerMemory } from "./container-memory.ts";
+import { warnOfContainerMemory } from "./container-memory.ts";
 import { fitMaxClients } from "./descriptors/max-clients.ts";
 import { declareNeeds } from "./descriptors/needs.ts";
 import { hasFreeDescriptors } from "./descriptors/probe.ts";
@@ -51,6 +51,7 @@ import {
 import { nodeRuntime } from "./node-runtime.ts";
 import { PROCESS_FACTS } from "./process-facts.ts";
 import { hasRedisOptions } from "./redis-options.ts";
+import { containerBytesFor, limitToContainer, loadBytesFor } from "./server-container.ts";
 import { requireStorageChoice } from "./storage-choice.ts";
 import type { NodeTls } from "./tls/node-tls.ts";
 import type { TlsOptions } from "./tls/tls.ts";
@@ -312,7 +313,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   });
   if (bucket === undefined) served.dispatcher.onStrict((opened) => followImports!(served, opened));
   served.dispatcher.state.startupParameter = (name) => findStartupParameter?.(name);
-  const isLimited = mayBeLimited && limitToContainer(served, settings, localMembers);
+  const isLimited = mayBeLimited && containerBytesFor(settings) !== undefined;
   const { confFile } = given;
   const firstLogLevel = log.level;
   served.dispatcher.state.confFile = confFile && {
@@ -450,6 +451,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     // A home imports Redis's files only into an empty bucket, before it loads that.
     if (served.dispatcher.state.bucket?.home === undefined) await firstStart?.load(served);
     firstStart?.serveSaves(served, closed);
+    // Stored data and Redis's files load whole, so the limit begins only now.
+    if (mayBeLimited) limitToContainer(served, settings, localMembers);
     logLoadedKeys(served);
     const { ports, unixSocket } = listeners;
     const onPorts = ports.length === 0 ? undefined : listenOnPorts(ports, portParts);

@@ -2,6 +2,8 @@
 // the size of its heap, so garbage alone could take the last free memory. The flags apply to the
 // whole process, so embedded nodes never use this.
 
+import { processWide } from "./process-wide.ts";
+
 const GROWTH_FLAG = "--heap-growing-percent";
 /** The growth of the heap between two collections while the process saves memory. */
 const SAVING_PERCENT = 10;
@@ -9,6 +11,9 @@ const SAVING_PERCENT = 10;
 const GROWTH = { bytes: 3 * 1024 * 1024, share: 0.05 } as const;
 /** Released buffers do not grow the heap. Collections for them take 1% of the time at most. */
 const REST_FACTOR = 100;
+
+/** The heap's growth applies to the whole process. Saving memory overrides the wanted percentage. */
+const heapGrowth = () => processWide("heap-growth", () => ({ wantedPercent: 0, isSaving: false }));
 
 export class HeapPacing {
   readonly #v8 = "bun" in process.versions ? undefined : process.getBuiltinModule("node:v8");
@@ -21,7 +26,9 @@ export class HeapPacing {
     if (isOn === this.#isSaving) return;
     this.#isSaving = isOn;
     this.#v8?.setFlagsFromString(isOn ? "--optimize-for-size" : "--no-optimize-for-size");
-    if (!isHeapGrowthGiven()) setHeapGrowth(isOn ? SAVING_PERCENT : 0);
+    const growth = heapGrowth();
+    growth.isSaving = isOn;
+    if (!isHeapGrowthGiven()) setHeapGrowth(growth.wantedPercent);
     // The flags take effect with the next collection.
     if (isOn) this.collectGarbage();
   }
@@ -61,5 +68,8 @@ export const isHeapGrowthGiven = (): boolean =>
 /** Lets the heap grow by a share between full collections. 0 is V8's own rule. */
 export function setHeapGrowth(percent: number): void {
   if ("bun" in process.versions) return;
-  process.getBuiltinModule("node:v8").setFlagsFromString(`${GROWTH_FLAG}=${percent}`);
+  const growth = heapGrowth();
+  growth.wantedPercent = percent;
+  const flag = `${GROWTH_FLAG}=${growth.isSaving ? SAVING_PERCENT : percent}`;
+  process.getBuiltinModule("node:v8").setFlagsFromString(flag);
 }

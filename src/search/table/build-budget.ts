@@ -17,7 +17,7 @@ export function hasMemoryToBuild({ store, settings }: SearchParts, indexBytes: n
   const bytes = indexBytes - TOLERATED_BYTES;
   const { sharedLimitBytes = Number.POSITIVE_INFINITY } = store;
   if (bytes + store.counter("usedBytes") > sharedLimitBytes) return false;
-  const limitBytes = settings.get("maxMemoryBytes");
+  const limitBytes = settings.memoryLimitBytes;
   if (limitBytes === 0 || bytes <= limitBytes) return true;
   return settings.get("maxMemoryPolicy").startsWith("allkeys");
 }

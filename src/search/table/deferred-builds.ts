@@ -74,7 +74,7 @@ export class DeferredBuilds {
   #isScarce(usedBytes: number): boolean {
     const { store, settings } = this.#parts;
     const { searchBytes, sharedLimitBytes = Number.POSITIVE_INFINITY, hasRingKernel } = store;
-    const limitBytes = settings.get("maxMemoryBytes") || Number.POSITIVE_INFINITY;
+    const limitBytes = settings.memoryLimitBytes || Number.POSITIVE_INFINITY;
     const table = { hasReserve: true, isRing: hasRingKernel };
     const tableBytes = pageCapacity(sharedLimitBytes - searchBytes, table);
     return (

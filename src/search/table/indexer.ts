@@ -179,7 +179,7 @@ export class Indexer {
 
   #limitBacklog(): void {
     const usedBytes = this.#store.counter("usedBytes") + this.#store.searchBytes;
-    const limitBytes = this.#settings.get("maxMemoryBytes");
+    const limitBytes = this.#settings.memoryLimitBytes;
     const isScarce = limitBytes !== 0 && usedBytes > limitBytes * SCARCE_MEMORY_SHARE;
     const maxKeys = isScarce || this.#store.isSmall ? 0 : MAX_PENDING_KEYS;
     for (const live of this.#indexes) live.reduceBacklog(maxKeys);

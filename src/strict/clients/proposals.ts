@@ -73,13 +73,7 @@ interface TimeRead extends Pick<Proposal, "routedBy"> {
   readonly applied: Promise<unknown>;
 }
 
-const LIMITS = [
-  "maxBulkBytes",
-  "maxRequestBytes",
-  "maxMemoryBytes",
-  "ceilingBytes",
-  "requestTimeoutMs",
-] as const;
+const LIMITS = ["maxBulkBytes", "maxRequestBytes", "ceilingBytes", "requestTimeoutMs"] as const;
 /** The maximum age of the log's time for a local read that depends on the time, in ms. */
 const FRESH_MS = 5;
 const TEXT = new TextEncoder();
@@ -119,7 +113,6 @@ export class Proposals implements ProposalTaker {
     this.#limits = {
       maxBulkBytes: of("maxBulkBytes"),
       maxRequestBytes: of("maxRequestBytes"),
-      maxMemoryBytes: of("maxMemoryBytes"),
       ceilingBytes: of("ceilingBytes"),
       requestTimeoutMs: of("requestTimeoutMs"),
     };
@@ -185,11 +178,12 @@ export class Proposals implements ProposalTaker {
     if (!this.#fitsBelowCeiling(store, bytes)) return ceilingError(settings, store.advice);
     const container = this.#parts.containerLimit?.();
     if (container?.admits(store, bytes) === false) return container.error;
-    const { maxMemoryBytes } = this.#limits;
-    if (maxMemoryBytes === 0) return undefined;
-    const most = store.tableLimit(maxMemoryBytes);
+    const { memoryLimitBytes } = settings;
+    if (memoryLimitBytes === 0) return undefined;
+    const most = store.tableLimit(memoryLimitBytes);
     const used = usedAfterFreeing(store, most - bytes) + bytes;
-    return used <= most || this.#isEvicted(store, bytes, used - most) ? undefined : OOM_ERROR;
+    if (used <= most || this.#isEvicted(store, bytes, used - most)) return undefined;
+    return (settings.isLimitedByContainer && container?.error) || OOM_ERROR;
   }
 
   #fitsBelowCeiling(store: EmbeddedStore, bytes: number): boolean {
@@ -205,7 +199,7 @@ export class Proposals implements ProposalTaker {
    */
   #isEvicted(store: EmbeddedStore, bytes: number, over: number): boolean {
     const { settings } = this.#parts;
-    if (bytes > this.#limits.maxMemoryBytes || over > settings.get("groupMaxWaitingBytes"))
+    if (bytes > settings.memoryLimitBytes || over > settings.get("groupMaxWaitingBytes"))
       return false;
     return mayEvict(store, settings.get("maxMemoryPolicy"));
   }

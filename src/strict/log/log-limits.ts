@@ -43,6 +43,8 @@ export interface LogLimitsParts {
   freeDiskBytes(): number;
   /** Returns true if the process is about to exceed the memory limit of its container. */
   isShortOfMemory?(): boolean;
+  /** Returns the memory that the container has for the log, or undefined without such a limit. */
+  memoryBytes?(): number | undefined;
   /** Replaces the limits that follow from the data and --rewrite-min. For tests. */
   readonly maxLogBytes: number | undefined;
 }
@@ -79,12 +81,16 @@ export class LogLimits {
 
   get #usualBytes(): number {
     const { dataBytes, maxLogBytes } = this.#parts;
-    return maxLogBytes ?? retainedBytesFor(dataBytes());
+    return maxLogBytes ?? Math.min(retainedBytesFor(dataBytes()), this.#mostBytes / 2);
+  }
+
+  get #mostBytes(): number {
+    return Math.min(this.#parts.memoryBytes?.() ?? Infinity, MAX_LOG_BYTES);
   }
 
   /** The limit of the log in memory while a member lags or copies a snapshot. */
   get catchUpBytes(): number {
-    return Math.min(this.#usualBytes * this.#catchUpFactor, MAX_LOG_BYTES);
+    return Math.min(this.#usualBytes * this.#catchUpFactor, this.#mostBytes);
   }
 
   /**
@@ -101,7 +107,7 @@ export class LogLimits {
    * Otherwise a member could copy snapshots for as long as the write load lasts.
    */
   extend(): void {
-    if (this.catchUpBytes < MAX_LOG_BYTES) this.#catchUpFactor *= 2;
+    if (this.catchUpBytes < this.#mostBytes) this.#catchUpFactor *= 2;
   }
 
   /** Resets `catchUpBytes` once no member needs older entries. */

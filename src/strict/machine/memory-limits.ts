@@ -43,7 +43,7 @@ export function followStrictCompaction(
   storeNow: () => EmbeddedStore | undefined,
 ): () => void {
   const update = () => {
-    const limitBytes = settings.get("maxMemoryBytes") || Infinity;
+    const limitBytes = settings.memoryLimitBytes || Infinity;
     storeNow()?.compactWithin(Math.min(limitBytes, pageCapacityOf(undefined, settings)));
   };
   update();

@@ -1,15 +1,15 @@
-// Fills servers in real memory cgroups, deletes half of their keys, and fills them again. The test
-// creates its groups below its own, which needs root. Runs alone, because it writes at full speed.
-import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+// Fills servers in real memory cgroups, reads their keys beside `ringlet status`, deletes half of the keys,
+// and fills them again. The test creates its groups below its own, which needs root. Runs alone, because it
+// writes at full speed.
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Redis } from "ioredis";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { testDirectory } from "../helpers/certificates.ts";
 import { places, startCluster } from "../helpers/cluster-harness.ts";
-import { type RunOptions, startNode } from "../helpers/harness.ts";
+import { type RunOptions, runRinglet, startNode } from "../helpers/harness.ts";
 import { clientOf } from "../members/machine.ts";
 
-const VALUE = "v".repeat(1000);
+const VALUE = "v".repeat(4000);
 let groups = 0;
 
 /** Returns the options that run a server in a new cgroup. */
@@ -27,59 +27,71 @@ function containerOf(context: TestContext, mebibytes: number): RunOptions {
   } catch (error) {
     context.skip(`cannot create a memory cgroup: ${error}`);
   }
+  onTestFinished(() => {
+    const name = existsSync(join(group, "memory.events")) ? "memory.events" : "memory.oom_control";
+    expect(readFileSync(join(group, name), "utf8")).toMatch(/^oom_kill 0$/m);
+  });
   const script = 'echo $$ > "$0/cgroup.procs" && exec "$@"';
   return { node: "sh", nodeFlags: ["-c", script, group, process.execPath] };
 }
 
-/** Returns the number of keys at the end of each of three fills. */
-async function fillThreeTimes(client: Redis): Promise<number[]> {
-  let [next, first, count] = [0, 0, 0];
-  const send = async (command: () => string[]) =>
-    (await client.pipeline(Array.from({ length: 200 }, command)).exec())!;
-  const counts: number[] = [];
-  for (let round = 0; round < 3; round++) {
-    for (let refusals = 0; refusals < 2000; ) {
-      for (const [error] of await send(() => ["set", `key:${next++}`, VALUE])) {
-        if (error === null) count++;
-        else if (error.message.startsWith("OOM")) refusals++;
-        else throw error;
-      }
+/** Returns the size of the values at the end of each of two fills, in MiB. */
+async function fillTwice(port: number, container: RunOptions, mebibytes: number) {
+  const client = clientOf({ host: "127.0.0.1", port });
+  const send = async (command: string, first: number, ...rest: string[]) => {
+    const commands = Array.from({ length: 100 }, (_, at) => [command, `${first + at}`, ...rest]);
+    const replies = (await client.pipeline(commands).exec())!;
+    const errors = replies.flatMap(([error]) => error ?? []);
+    for (const { message } of errors) expect(message).toMatch(/^OOM .* limit of the container/);
+    return errors.length;
+  };
+  const sizes: number[] = [];
+  for (let round = 0, next = 0; round < 2; round++) {
+    const first = next;
+    // A cache refuses nothing.
+    const last = first + (mebibytes * 2 ** 20) / VALUE.length;
+    for (let refusals = 0; refusals < 1000 && next < last; next += 100) {
+      refusals += await send("set", next, VALUE);
     }
-    counts.push(count);
-    expect(await client.dbsize()).toBe(count);
-    for (const half = count / 2; count > half; ) {
-      for (const [error, deleted] of await send(() => ["del", `key:${first++}`])) {
-        if (error !== null) throw error;
-        count -= deleted as number;
-      }
-    }
+    sizes.push(((await client.dbsize()) * VALUE.length) / 2 ** 20);
+    const status = runRinglet(["status", "--node", `127.0.0.1:${port}`], container);
+    for (let key = first; key < next; key += 100) expect(await send("get", key)).toBe(0);
+    expect((await status).stdout).toMatch(/Healthy|Degraded|At risk/);
+    for (let key = first; key < next; key += 200) expect(await send("del", key)).toBe(0);
   }
-  return counts;
+  return sizes;
 }
 
-function expectRefilled(counts: readonly number[], leastKeys: number): void {
-  expect(counts[0]).toBeGreaterThan(leastKeys);
-  expect(Math.min(...counts)).toBeGreaterThan(0.75 * counts[0]!);
-}
+const CACHE = ["--maxmemory", "200mb", "--maxmemory-policy", "allkeys-lru"];
 
 it.for([
-  ["a standalone node", 256, [], 180_000],
-  ["a server with two members", 400, ["--members", "2"], 180_000],
-] as const)("%s survives in a full container", async ([, limit, flags, leastKeys], context) => {
-  const container = containerOf(context, limit);
-  const node = await startNode({ ...container, flags: ["--data", testDirectory(), ...flags] });
-  expectRefilled(await fillThreeTimes(clientOf(node)), leastKeys);
-});
+  ["a standalone node", 256, [], 110],
+  ["a cache that was sized for Redis", 256, CACHE, 110],
+  ["a server with two members", 256, ["--members", "2"], 12],
+  ["a server with two shards", 400, ["--members", "2", "--strict", "all"], 60],
+] as const)(
+  "%s survives in a full container",
+  async ([, limit, flags, leastMebibytes], context) => {
+    const container = containerOf(context, limit);
+    const node = await startNode({ ...container, flags: ["--data", testDirectory(), ...flags] });
+    expect(Math.min(...(await fillTwice(node.port, container, limit)))).toBeGreaterThan(
+      leastMebibytes,
+    );
+  },
+);
 
-it("three strict members survive in full containers", async (context) => {
+it.for([
+  ["strict members", ["--strict", "all"], 40],
+  ["members of a ring", ["--strict", "no"], 80],
+] as const)("three %s survive in full containers", async ([, flags, leastMebibytes], context) => {
   const containers = [0, 1, 2].map(() => containerOf(context, 256));
   const cluster = await startCluster({
     places: places(3),
-    flagsOf: () => ["--strict", "all", "--data", testDirectory()],
+    flagsOf: () => [...flags, "--data", testDirectory()],
     runOf: (index) => containers[index]!,
   });
   await cluster.ready();
-  const client = clientOf({ host: "127.0.0.1", port: cluster.members[0]!.port });
-  expectRefilled(await fillThreeTimes(client), 100_000);
+  const sizes = await fillTwice(cluster.members[0]!.port, containers[0]!, 256);
+  expect(Math.min(...sizes)).toBeGreaterThan(leastMebibytes);
   await cluster.ready();
 });

@@ -5,8 +5,8 @@ import { connect } from "node:net";
 import v8 from "node:v8";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
-import { watchMemory } from "../../../src/runtime/node/cgroups.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
+import { requireContainerFor } from "../../../src/runtime/node/server-container.ts";
 import { LogMemory } from "../../../src/strict/log/log-memory.ts";
 import { freePorts } from "../helpers/free-ports.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
@@ -14,7 +14,17 @@ import { clientOf } from "../members/machine.ts";
 
 const MIB = 2 ** 20;
 const VALUE = "x".repeat(20_000);
-const REFUSED = /^OOM .* the memory limit of the container \(.*set --maxmemory, which may be 0/;
+const REFUSED = /^OOM .* the memory limit of the container \(.*set --maxmemory 0/;
+/** The imitated memory of a process without data. */
+const PROCESS_BYTES = 50 * MIB;
+const RING = { cluster: { tokens: "0", listen: "127.0.0.1:0" } };
+const CACHE = { maxmemoryPolicy: "allkeys-lru" };
+/** The modes, and the limits in MiB at which they hold 21.8 MiB of data. */
+const MODES = [
+  ["a standalone node", {}, 144],
+  ["a strict node", { strict: "all" }, 172],
+  ["a ring member", RING, 164],
+] as const;
 
 /** Replaces the files of the cgroup. `usedBytes` is its anonymous memory. */
 function imitate(container: { limitBytes: number; usedBytes(): number; swap?: boolean }) {
@@ -22,7 +32,7 @@ function imitate(container: { limitBytes: number; usedBytes(): number; swap?: bo
   const files: Record<string, () => string> = {
     "/proc/self/cgroup": () => "0::/\n",
     "/proc/meminfo": () => `SwapTotal: ${container.swap ? 1000 : 0} kB\n`,
-    "/sys/fs/cgroup/memory.max": () => `${container.limitBytes}\n`,
+    "/sys/fs/cgroup/memory.max": () => `${container.limitBytes || "max"}\n`,
     "/sys/fs/cgroup/memory.stat": () => `anon ${container.usedBytes()}\nfile 999999999\n`,
   };
   const spy = vi.spyOn(fs, "readFileSync").mockImplementation((path, options) => {
@@ -37,18 +47,18 @@ function imitate(container: { limitBytes: number; usedBytes(): number; swap?: bo
   });
 }
 
-/** Starts a node in a container with 20 MiB for its tables, whose pages stay resident. */
-async function start(options: object, { isCommand = true, swap = false } = {}) {
+/** Starts a node in a container. The pages of its tables stay resident. */
+async function start(options: object, { mebibytes = 144, isCommand = true, swap = false } = {}) {
   let node: Node | undefined;
   const peaks = [0, 0];
-  const usedBytes = () => {
+  const usedBytes = (): number => {
     const { store, strict } = node?.served.dispatcher ?? {};
     for (const [at, table] of [store, strict?.store].entries()) {
       peaks[at] = Math.max(peaks[at]!, table?.kernel.heldBytes() ?? 0);
     }
-    return 80 * MIB + peaks[0]! + peaks[1]!;
+    return PROCESS_BYTES + container.neighbourBytes + peaks[0]! + peaks[1]!;
   };
-  const container = { limitBytes: 100 * MIB, usedBytes, swap };
+  const container = { limitBytes: mebibytes * MIB, neighbourBytes: 0, usedBytes, swap };
   imitate(container);
   const warn = vi.fn();
   const all = { ...options, listen: "127.0.0.1:0", log: { ...SILENT, warn } };
@@ -61,81 +71,159 @@ async function start(options: object, { isCommand = true, swap = false } = {}) {
       () => "",
       (error: Error) => error.message,
     );
-  /** Writes 30 MB in one pipeline, and returns the number of keys that were stored. */
-  const fill = async () => {
-    const errors = await Promise.all(
-      Array.from({ length: 1500 }, (_, key) => errorOf("SET", key, VALUE)),
-    );
+  /** Writes 30 MB in pipelines, and returns the number of keys that were stored. */
+  const fill = async (length = 1500) => {
+    const errors: string[] = [];
+    for (let first = 0; first < 1500; first += length) {
+      const writes = Array.from({ length }, (_, key) => errorOf("SET", first + key, VALUE));
+      errors.push(...(await Promise.all(writes)));
+    }
     for (const error of errors) if (error !== "") expect(error).toMatch(REFUSED);
     return errors.filter((error) => error === "").length;
   };
-  return { node: started, container, warn, errorOf, fill };
+  /** Lets a neighbour take all but this much of the container's free memory. */
+  const leaveFree = (bytes: number) => {
+    container.neighbourBytes += container.limitBytes - usedBytes() - bytes;
+  };
+  const keyCount = () => started.execute(["DBSIZE"]);
+  return { node: started, container, warn, errorOf, fill, leaveFree, keyCount };
 }
 
-it.each([
-  ["a standalone node", {}],
-  ["a strict node", { strict: "all" }],
-  ["a ring member", { cluster: { tokens: "0", listen: "127.0.0.1:0" } }],
-])("%s refuses writes before its container is full", async (_, options) => {
-  const { node, container, warn, errorOf, fill } = await start(options);
+it.each(MODES)("%s refuses writes before its container is full", async (_, options, mebibytes) => {
+  const { node, container, warn, errorOf, fill, leaveFree } = await start(options, { mebibytes });
   const keys = await fill();
-  expect(container.usedBytes()).toBeLessThan(container.limitBytes);
-  expect(keys * VALUE.length).toBeGreaterThan(12 * MIB);
+  // A command beside the server takes about 32 MiB, and reads need some more.
+  expect(container.limitBytes - container.usedBytes()).toBeGreaterThan(60 * MIB);
+  expect(keys * VALUE.length).toBeGreaterThan(20 * MIB);
   expect(await node.execute(["DBSIZE"])).toBe(keys);
   expect(await node.get("0", { as: "text" })).toBe(VALUE);
   await expect.poll(() => String(warn.mock.calls)).toContain("This node is out of memory");
-  expect(String(warn.mock.calls)).toContain("that its container's memory limit (100 MiB) allows");
-  expect(String(warn.mock.calls)).not.toContain("It could be killed");
+  expect(String(warn.mock.calls)).toContain(`container's memory limit (${mebibytes} MiB) allows`);
+  expect(String(warn.mock.calls)).not.toMatch(/It could be killed|too small/);
   expect((await node.health()).status).toBe("degraded");
-  expect(await errorOf("EVAL", "return redis.call('SET', KEYS[1], 1)", 1, "k")).toMatch(REFUSED);
+  // As in Redis, a script may begin while the data is just below the limit.
+  const set = (key: string) =>
+    errorOf("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, key, VALUE);
+  await set("first");
+  expect(await set("second")).toMatch(REFUSED);
+  // A script that has begun to write is not stopped halfway.
+  const move = "redis.call('DEL', KEYS[1]) redis.call('SETRANGE', KEYS[1], 300000, 'x')";
+  expect(await errorOf("EVAL", move, 1, "0")).toBe("");
 
-  // The pages of deleted keys stay resident, and are used again.
+  // The pages of deleted keys stay resident, and are used again, even beside a neighbour.
   for (let key = 0; key < 400; key++) expect(await errorOf("DEL", key)).toBe("");
-  await expect.poll(() => errorOf("SET", "again", VALUE)).toBe("");
-  // Those pages do not help if something else has taken the margin.
-  container.limitBytes = container.usedBytes() + MIB;
+  leaveFree(MIB);
   await expect.poll(() => errorOf("SET", "again", VALUE)).toMatch(REFUSED);
-  container.limitBytes = 100 * MIB;
+  leaveFree(30 * MIB);
   await expect.poll(() => errorOf("SET", "again", VALUE)).toBe("");
-  await fill();
-  expect(container.usedBytes()).toBeLessThan(container.limitBytes);
   await node.execute(["CONFIG", "SET", "maxmemory", "0"]);
-  await expect.poll(() => errorOf("SET", "again", VALUE)).toBe("");
-  expect(await fill()).toBe(1500);
+  await expect.poll(fill).toBe(1500);
+});
+
+it.each(MODES)(
+  "%s evicts at what its container holds, and never because of a neighbour",
+  async (mode, options, mebibytes) => {
+    const cache = { ...options, ...CACHE, maxmemory: "140mb", cache: options === RING };
+    const { node, warn, errorOf, fill, leaveFree, keyCount } = await start(cache, { mebibytes });
+    expect(await fill(100), mode).toBe(1500);
+    await expect.poll(keyCount).toBeLessThan((22 * MIB) / VALUE.length);
+    expect(String(warn.mock.calls)).toMatch(/holds 21.8 MiB of data.* raise the limit to \d+ MiB/);
+    expect(await node.execute(["CONFIG", "GET", "maxmemory"], { as: "text" })).toEqual(
+      new Map([["maxmemory", String(140 * MIB)]]),
+    );
+    // A command beside the server does not disturb a full cache.
+    leaveFree(25 * MIB);
+    expect(await fill(100)).toBe(1500);
+    leaveFree(MIB);
+    await expect.poll(() => errorOf("SET", "0", VALUE)).toMatch(REFUSED);
+    expect(await keyCount()).toBeGreaterThan((19 * MIB) / VALUE.length);
+  },
+);
+
+it("leaves the margin free beside a neighbour", async () => {
+  const { container, fill, leaveFree } = await start({}, { mebibytes: 256 });
+  leaveFree(75 * MIB);
+  await fill();
+  expect(container.limitBytes - container.usedBytes()).toBeGreaterThan(58 * MIB);
+});
+
+it("bounds the commands and scripts that store far more than their own length", async () => {
+  const { node, container, errorOf } = await start({});
+  const script = "for key = 1, 100 do redis.call('SETRANGE', key, 1000000, 'x') end";
+  expect(await errorOf("EVAL", script, 0)).toContain("OOM");
+  expect(await errorOf("SETRANGE", "key", 50 * MIB, "x")).toContain("OOM");
+  expect(container.limitBytes - container.usedBytes()).toBeGreaterThan(50 * MIB);
+  // The buffers for requests and changes have a limit too.
+  expect(node.served.node.store.kernel.takePages((60 * MIB) / 65536, 1)).toBe(0);
+});
+
+it("refuses a reply that does not fit into the free memory, even without an output limit", async () => {
+  const { errorOf, leaveFree } = await start({ outputLimit: 0 });
+  for (let count = 0; count < 10; count++) await errorOf("RPUSH", "list", "x".repeat(MIB));
+  expect(await errorOf("LRANGE", "list", 0, -1)).toBe("");
+  leaveFree(40 * MIB);
+  await expect.poll(() => errorOf("LRANGE", "list", 0, -1)).toContain("limit");
+  expect(await errorOf("LRANGE", "list", 0, 5)).toBe("");
+});
+
+it("follows a first limit at run time, and names the size that a small container needs", async () => {
+  const { container, warn, fill, keyCount } = await start({}, { mebibytes: 0 });
+  container.limitBytes = 96 * MIB;
+  // A command wakes an idle node.
+  await expect
+    .poll(() => keyCount().then(() => String(warn.mock.calls)))
+    .toMatch(/too small.* at least 144 MiB/);
+  expect(Math.round(((await fill()) * VALUE.length) / MIB)).toBe(6);
+});
+
+it("refuses more members than the container holds, unless --maxmemory is 0", () => {
+  imitate({ limitBytes: 256 * MIB, usedBytes: () => PROCESS_BYTES });
+  expect(() => requireContainerFor({}, 4)).toThrow(
+    /4 members need a container of at least 512 MiB/,
+  );
+  requireContainerFor({}, 2);
+  requireContainerFor({ maxMemoryBytes: 0 }, 4);
 });
 
 it.each([
-  ["a ring database", "1", 1],
-  ["a strict database", "0", 0],
+  ["a ring database", "1"],
+  ["a strict database", "0"],
 ])(
-  "shares the limit between both tables and with memcached clients of %s, and follows a resize",
-  async (_, strict, database) => {
-    const { node, container, fill } = await start({ strict, memcachedListen: "127.0.0.1:0" });
-    await fill();
-    const setStrict = () =>
-      node.execute(["SET", "key", "x".repeat(MIB)], { database }).catch(String);
-    expect(await setStrict()).toContain("the memory limit of the container");
+  "divides the limit between both tables, refuses memcached clients of %s, and follows a resize",
+  async (_, strict) => {
+    const options = { strict, memcachedListen: "127.0.0.1:0" };
+    const { node, container, errorOf, fill } = await start(options, { mebibytes: 172 });
+    expect((await fill()) * VALUE.length).toBeLessThan(11 * MIB);
     const socket = connect(node.memcachedAddress!.port, "127.0.0.1");
     onTestFinished(() => void socket.destroy());
     socket.write(`set item 0 0 ${VALUE.length}\r\n${VALUE}\r\n`);
     expect(String(await new Promise((done) => socket.once("data", done)))).toMatch(/out of memory/);
     container.limitBytes *= 2;
-    await expect.poll(setStrict).toBe("OK");
+    await expect.poll(() => errorOf("SET", "key", "x".repeat(MIB))).toBe("");
   },
 );
 
 it.each([
-  ["a quarter of the container", {}, 25 * MIB],
-  ["its flag", { inFlightBudget: "64mb" }, 64 * MIB],
-])("takes the budget of all clients from %s", async (_, options, bytes) => {
-  const client = clientOf((await start(options)).node.address!);
-  expect(await client.config("GET", "in-flight-budget")).toContain(String(bytes));
+  ["the free memory", {}, [16 * MIB, 4 * MIB]],
+  ["its flag", { inFlightBudget: "64mb" }, [64 * MIB, 64 * MIB]],
+])("takes the budget of all clients from %s", async (_, options, expected) => {
+  const { node, leaveFree } = await start(options);
+  const client = clientOf(node.address!);
+  for (const [at, mebibytes] of [94, 20].entries()) {
+    leaveFree(mebibytes * MIB);
+    const budget = () => client.config("GET", "in-flight-budget");
+    await expect.poll(budget).toContain(String(expected[at]));
+  }
+  const requestLimit = () => client.config("GET", "client-query-buffer-limit");
+  await expect.poll(requestLimit).toContain(String(8 * MIB));
+  expect(await client.config("GET", "hint-bytes")).toContain(String(16 * MIB));
 });
 
 it("holds less garbage only while the container is nearly full", async () => {
   const setFlags = vi.spyOn(v8, "setFlagsFromString");
   onTestFinished(() => setFlags.mockRestore());
-  const { container, errorOf } = await start({});
+  const { container, errorOf, leaveFree } = await start({});
+  leaveFree(62 * MIB);
   const flagsAfterWrite = async () => {
     await errorOf("SET", "key", "x".repeat(MIB));
     return setFlags.mock.calls.flat();
@@ -148,89 +236,101 @@ it("holds less garbage only while the container is nearly full", async () => {
 it.each(["all", "0"])(
   "with --strict %s, a full node deletes in batches, and then has free memory",
   async (strict) => {
-    const { node, container, fill } = await start({ strict });
+    const { node, fill } = await start({ strict }, { mebibytes: 172 });
     await fill();
-    // Something else takes a part of the margin.
-    container.limitBytes -= MIB;
-    await expect
-      .poll(() => node.served.node.store.containerLimit!.container!.limitBytes)
-      .toBe(99 * MIB);
-    await expect.poll(() => node.served.node.store.containerLimit!.isGuarding).toBe(strict === "0");
     const { group } = node.served.dispatcher.strict!;
     const before = group.status!.applied;
     const client = clientOf(node.address!);
     await client.pipeline(Array.from({ length: 400 }, (_, key) => ["del", `${key}`])).exec();
     expect(group.status!.applied - before).toBeLessThan(40);
     expect(await client.set("again", VALUE)).toBe("OK");
-    // With another table, that one remains full.
-    if (strict === "all")
-      await expect.poll(async () => (await node.health()).status).toBe("healthy");
+    await expect.poll(async () => (await node.health()).status).toBe("healthy");
   },
 );
 
 it.each([
   ["an embedded node", {}, { isCommand: false }],
-  ["a container with swap", {}, { swap: true }],
+  ["a container with unbounded swap", {}, { swap: true }],
   ["--maxmemory 0", { maxmemory: 0 }, {}],
-  ["--memory-ceiling", { memoryCeiling: "1gb" }, {}],
 ])("derives no limit for %s", async (_, options, how) => {
   expect(await (await start(options, how)).fill()).toBe(1500);
 });
 
-it("a strict member warns if a snapshot no longer fits, and applies the log when it is full", async () => {
-  let freeBytes = 50 * MIB;
-  imitate({ limitBytes: 100 * MIB, usedBytes: () => 100 * MIB - freeBytes });
+/** Starts two strict members, of which the second is embedded unless `isOtherCommand` is true. */
+async function startPair(settings: object = {}, isOtherCommand = false) {
   const warn = vi.fn();
   const peers = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const [limited, other] = await Promise.all(
     peers.map(async (listen, at) => {
       const log = { ...SILENT, warn };
-      const options = { listen: false, strict: "all", cluster: { listen, peers }, log } as const;
-      const node = await createNode(orInMemory(options), undefined, undefined, at === 0);
+      const cluster = { listen, peers };
+      const options = { ...settings, listen: false, strict: "all", cluster, log } as const;
+      const isCommand = at === 0 || isOtherCommand;
+      const node = await createNode(orInMemory(options), undefined, undefined, isCommand);
       onTestFinished(() => node.close());
       await node.ready();
       return node;
     }),
   );
+  return { limited: limited!, other: other!, warn };
+}
+
+it("a strict member warns if a snapshot no longer fits, and applies the log when it is full", async () => {
+  let freeBytes = 150 * MIB;
+  imitate({ limitBytes: 256 * MIB, usedBytes: () => 256 * MIB - freeBytes });
+  const { limited, other, warn } = await startPair();
   const write = async (from: number) => {
-    for (let key = from; key < from + 8; key++) await other!.set(`${key}`, "x".repeat(MIB));
+    for (let key = from; key < from + 8; key++) await other.set(`${key}`, "x".repeat(MIB));
   };
   await write(0);
-  expect(await limited!.execute(["INFO"], { as: "text" })).not.toContain("memory_warning");
-  freeBytes = 7 * MIB;
+  expect(await limited.execute(["INFO"], { as: "text" })).not.toContain("memory_warning");
+  freeBytes = 5 * MIB;
   await expect.poll(() => String(warn.mock.calls)).toContain("could no longer copy a snapshot");
   const shrink = vi.spyOn(LogMemory.prototype, "shrink");
   onTestFinished(() => shrink.mockRestore());
   freeBytes = 0;
   await expect.poll(() => String(warn.mock.calls)).toContain("This node is out of memory");
   await write(8);
-  await expect(limited!.set("key", "1")).rejects.toThrow(REFUSED);
-  expect(await limited!.execute(["DBSIZE"])).toBe(16);
+  await expect(limited.set("key", "1")).rejects.toThrow(REFUSED);
+  expect(await limited.execute(["DBSIZE"])).toBe(16);
   // Only the member that is short of memory discards the entries that no other member needs.
   const logBytes = ({ served }: Node) => served.dispatcher.strict!.group.log!.bytes;
-  await expect.poll(() => logBytes(limited!)).toBeLessThan(2 * MIB);
-  expect(logBytes(other!)).toBeGreaterThan(8 * MIB);
+  await expect.poll(() => logBytes(limited)).toBeLessThan(2 * MIB);
+  expect(logBytes(other)).toBeGreaterThan(8 * MIB);
   expect(shrink).toHaveBeenCalled();
 });
 
 it.each([
-  ["v2", { "memory.max": "1000\n", "memory.stat": "anon 10\nfile 500\nshmem 5\nsock 1\n" }, 16],
-  ["v2 without swap", { "memory.max": "1000\n", "memory.swap.max": "0\n", swap: "8" }, undefined],
-  [
-    "v1 without swap",
-    {
-      "memory/memory.limit_in_bytes": "1000\n",
-      "memory/memory.memsw.limit_in_bytes": "1000\n",
-      "memory/memory.stat": "cache 9\nrss 1\nshmem 2\ntotal_rss 10\ntotal_shmem 5\n",
-      swap: "8",
-    },
-    15,
-  ],
-])("measures a cgroup %s", (_, files: Record<string, string>, usedBytes) => {
-  const read = (path: string) => {
-    if (path === "/proc/self/cgroup") return "4:memory:/\n0::/\n";
-    if (path === "/proc/meminfo") return `SwapTotal:  ${files.swap ?? 0} kB\n`;
-    return files[path.replace("/sys/fs/cgroup/", "")] ?? "";
-  };
-  expect(watchMemory(read)!()).toEqual({ limitBytes: 1000, usedBytes });
+  ["refuse writes", {}],
+  ["evict the same keys", CACHE],
+])("strict members %s at the limit of the smallest container", async (_, settings) => {
+  imitate({ limitBytes: 1024 * MIB, usedBytes: () => PROCESS_BYTES });
+  const { limited, other } = await startPair(settings, true);
+  const members = [limited, other];
+  const follower = members.find(({ served }) => !served.dispatcher.strict!.group.leads)!;
+  const leader = members.find((member) => member !== follower)!;
+  // The members share the imitated files, so one gets a smaller share of the container instead.
+  Object.defineProperty(follower.served.node.store.containerLimit, "ownDataBytes", {
+    get: () => 8 * MIB,
+    set: () => {},
+  });
+  const { settings: ofLeader } = leader.served.node;
+  await expect.poll(() => leader.set("0", "").then(() => ofLeader.memoryLimitBytes)).toBe(8 * MIB);
+  const errors: string[] = [];
+  for (let key = 0; key < 30; key++) {
+    await leader.set(`${key}`, "x".repeat(MIB / 2)).catch((error) => errors.push(error.message));
+  }
+  if (settings === CACHE) expect(errors).toEqual([]);
+  else expect(errors[0]).toContain("(of another strict member)");
+  const keysOf = async (node: Node) =>
+    String(await node.execute(["KEYS", "*"], { as: "text" }))
+      .split(",")
+      .sort()
+      .join();
+  await expect.poll(() => leader.execute(["DBSIZE"])).toBeLessThanOrEqual(16);
+  // The leader may still be evicting between the two reads.
+  await expect.poll(async () => (await keysOf(follower)) === (await keysOf(leader))).toBe(true);
+  // The log in memory takes at most half of what the container has for it.
+  const { group } = follower.served.dispatcher.strict!;
+  await expect.poll(() => group.log!.bytes).toBeLessThan(5 * MIB);
 });
