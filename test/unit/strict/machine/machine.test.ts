@@ -1,6 +1,8 @@
 // Tests that the effect of an entry depends only on the log and the state.
 import { expect, it } from "vitest";
+import { LATEST_LOG_VERSION } from "../../../../src/base/log-version.ts";
 import { joined } from "../../../../src/codec/concat.ts";
+import { redisValues } from "../../../../src/rdb/redis-values.ts";
 import { MOST_ENDS } from "../../../../src/strict/machine/reply-marks.ts";
 import { Member, proposalOf } from "../machine-under-test.ts";
 
@@ -54,3 +56,21 @@ it.each([2, MOST_ENDS, MOST_ENDS + 1, 3 * MOST_ENDS + 2])(
     expect(member.runTogether([pipeline("DEL n", "INCR n")])).toEqual([":1\r\n:1\r\n"]);
   },
 );
+
+it("only the client's member runs an MDIGEST among writes, and the states stay equal", () => {
+  const [own, other] = [0, 1].map(() => new Member().begin().switchTo(LATEST_LOG_VERSION));
+  for (const member of [own!, other!]) member.machine.store!.valueFormat = redisValues;
+  const proposals = [
+    pipeline("SET a 1", "SET expired 1 PX 1"),
+    pipeline("SET b 1", "MDIGEST a expired b", "SET c 1"),
+  ];
+  let replies: string[] = [];
+  for (const proposal of proposals) {
+    for (const member of [own!, other!]) member.timeOf = (index) => 1000 + 10 * index;
+    replies = own!.runTogether([proposal]);
+    other!.follow([proposal]);
+  }
+  expect(replies[0]).toMatch(/^\+OK\r\n\*3\r\n\$26\r\n.*\$-1\r\n\$26\r\n.*\+OK\r\n$/s);
+  expect([own, other].map((member) => member!.machine.store!.counter("hits"))).toEqual([2, 0]);
+  expect(other!.state).toEqual(own!.state);
+});
