@@ -33,7 +33,8 @@ export interface Waiter {
   readonly earlier?: { count: number; refused(text: string): void } | undefined;
   /**
    * Returns the length of the reply at an offset if it needs no parsing, or else 0. answered() then
-   * gets null. The client may parse a reply without asking.
+   * gets null. A length beyond the end of `bytes` promises that the reply is incomplete, and the
+   * client asks again when more has arrived. The client may parse a reply without asking.
    */
   readonly skip?: ((bytes: Uint8Array, at: number) => number) | undefined;
 }
@@ -345,7 +346,7 @@ export abstract class PipelinedClient {
 
   #readReplies(): void {
     const bytes = this.#skipEarlier(joined(this.#replies));
-    if (this.isClosed) return;
+    if (!bytes || this.isClosed) return;
     const makerOf = (ahead: number) => this.#waiters[this.#answered + ahead]?.long?.maker;
     const { values, end, status, wanted } = this.#reader.read(bytes, makerOf);
     const rest = bytes.subarray(end);
@@ -374,8 +375,11 @@ export abstract class PipelinedClient {
     this.compact();
   }
 
-  /** Counts the simple and integer replies of Waiter.earlier, and those of Waiter.skip, without parsing them. */
-  #skipEarlier(bytes: Uint8Array): Uint8Array {
+  /**
+   * Counts the simple and integer replies of Waiter.earlier, and those of Waiter.skip, without parsing
+   * them. Returns the bytes to parse, or undefined if Waiter.skip waits for more.
+   */
+  #skipEarlier(bytes: Uint8Array): Uint8Array | undefined {
     let at = 0;
     for (;;) {
       const waiter = this.#waiters[this.#answered];
@@ -384,14 +388,17 @@ export abstract class PipelinedClient {
       if (earlier === undefined) {
         const length = waiter.skip?.(bytes, at);
         if (!length) break;
+        if (at + length > bytes.length) {
+          this.#replies = [bytes.subarray(at)];
+          return;
+        }
         at += length;
         this.#waiters[this.#answered++]!.answered({ type: "null" });
         continue;
       }
       if (bytes[at] !== PLUS && bytes[at] !== COLON) break;
-      let end = at + 1;
-      while (end < bytes.length && bytes[end] !== LF) end++;
-      if (end === bytes.length) break;
+      const end = bytes.indexOf(LF, at);
+      if (end < 0) break;
       at = end + 1;
       if (earlier.count > 0) earlier.count--;
       else this.#waiters[this.#answered++]!.answered({ type: "null" });

@@ -4,7 +4,6 @@
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
-import { DIGEST_AT } from "../../base/layouts/digests.ts";
 import { READ_KEY_AT } from "../../base/layouts/rdb.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -15,6 +14,7 @@ import { errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { readLoggedCommands } from "../aof/logged-commands.ts";
 import { NO_DIGESTS } from "./digest-fields.ts";
+import { ExpectedReply, matches } from "./expected-reply.ts";
 import type { KeyBoundary, RunDigests } from "./key-reader.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import type { StampRules } from "./own-writes.ts";
@@ -26,11 +26,6 @@ const REQUEST_KEYS = 2000;
 const STANDALONE_KEYS = 400;
 const REQUEST_BYTES = 128 * 1024;
 const CRLF = fromLatin1("\r\n");
-/** The digest and the expiry, which start both an item of MDIGEST and an entry of the reader. */
-const COMPARED_BYTES = DIGEST_AT.stamp;
-/** The header and the whole length of an item without a field expiry. */
-const ITEM_HEAD = fromLatin1(`$${DIGEST_AT.fieldExpiry}\r\n`);
-const ITEM_BYTES = ITEM_HEAD.length + DIGEST_AT.fieldExpiry + CRLF.length;
 
 /** The keys of one request. */
 interface Request {
@@ -109,11 +104,10 @@ export class ReadBack {
       this.skipped += count;
       return false;
     }
-    let skipped = 0;
-    const skip = (bytes: Uint8Array, at: number) =>
-      (skipped = lengthIfEqual(bytes, at, request.entries));
+    const expected = new ExpectedReply(request.entries);
+    const skip = (bytes: Uint8Array, at: number) => expected.compare(bytes, at);
     const answered = (reply: RespValue) => {
-      if (skipped > 0) this.verified += count;
+      if (expected.hasMatched) this.verified += count;
       else this.#compare(request, reply);
       over();
     };
@@ -147,9 +141,10 @@ export class ReadBack {
     }
     const items = reply.type === "array" ? itemsOf(reply) : [];
     const others: number[] = [];
+    const expected = view(entries);
     for (let index = 0; index < count; index++) {
       const item = items[index];
-      const isEqual = item?.type === "bulk" && matches(view(item.bytes), 0, view(entries), index);
+      const isEqual = item?.type === "bulk" && matches(view(item.bytes), 0, expected, index);
       if (!isEqual) others.push(index);
     }
     this.verified += count - others.length;
@@ -180,33 +175,4 @@ export class ReadBack {
       }
     }
   }
-}
-
-/** Returns the length of the reply at `start` if it is complete and all of its keys match, or else 0. */
-function lengthIfEqual(bytes: Uint8Array, start: number, entries: Uint8Array): number {
-  const count = entries.length / READ_KEY_AT.next;
-  const head = fromLatin1(`*${count}\r\n`);
-  const length = head.length + count * ITEM_BYTES;
-  if (start + length > bytes.length || !startsWith(bytes, start, head)) return 0;
-  const [found, expected] = [view(bytes), view(entries)];
-  // The first four bytes of an item have its length.
-  const itemHead = view(ITEM_HEAD).getInt32(0);
-  for (let index = 0, at = start + head.length; index < count; index++, at += ITEM_BYTES) {
-    if (found.getInt32(at) !== itemHead || !matches(found, at + ITEM_HEAD.length, expected, index))
-      return 0;
-  }
-  return length;
-}
-
-function startsWith(bytes: Uint8Array, start: number, head: Uint8Array): boolean {
-  for (let at = 0; at < head.length; at++) if (bytes[start + at] !== head[at]) return false;
-  return true;
-}
-
-/** Compares the item at the offset `item` with an entry. */
-function matches(bytes: DataView, item: number, entries: DataView, index: number): boolean {
-  const start = index * READ_KEY_AT.next;
-  for (let at = 0; at < COMPARED_BYTES; at += 4)
-    if (bytes.getInt32(item + at, true) !== entries.getInt32(start + at, true)) return false;
-  return true;
 }
