@@ -202,7 +202,7 @@ interface Accepted {
 }
 
 /** Returns the padding length (1 to 16) of the block at `at`, or 0 if the padding is invalid. */
-function paddingOf(bytes: Uint8Array, at: number): number {
+export function paddingOf(bytes: Uint8Array, at: number): number {
   const padding = bytes[at + BLOCK_BYTES - 1]!;
   if (padding === 0 || padding > BLOCK_BYTES) return 0;
   for (let i = BLOCK_BYTES - padding; i < BLOCK_BYTES; i++) {

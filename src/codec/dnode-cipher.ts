@@ -10,7 +10,7 @@
  */
 
 import { type AesExports, type AesFace, decryptFailed } from "./aes.ts";
-import { searchChunks } from "./chunk-search.ts";
+import { paddingOf, searchChunks } from "./chunk-search.ts";
 import { CodecError } from "./codec-error.ts";
 import { joined } from "./concat.ts";
 import type { CodecInstance } from "./instance.ts";
@@ -94,6 +94,8 @@ export function dnodeCipherFace(
 /**
  * Decrypts a payload that consists of full chunks followed by a remainder. Returns undefined if any
  * chunk has invalid padding.
+ *
+ * Setting up a cipher costs more than decrypting a chunk, so all full chunks are decrypted as one.
  */
 function openRegular(
   aes: AesFace,
@@ -101,16 +103,27 @@ function openRegular(
   bytes: Uint8Array,
   chunkBytes: number,
 ): Uint8Array | undefined {
-  const chunks: Uint8Array[] = [];
+  const lastStart = bytes.length - (bytes.length % chunkBytes || chunkBytes);
+  let full: Uint8Array;
+  let last: Uint8Array;
   try {
-    for (let at = 0; at < bytes.length; at += chunkBytes) {
-      chunks.push(aes.aesDecrypt(key, key, bytes.subarray(at, at + chunkBytes)));
-    }
+    last = aes.aesDecrypt(key, key, bytes.subarray(lastStart));
+    if (lastStart === 0) return last;
+    full = aes.aesDecrypt(key, key, bytes.subarray(0, lastStart));
   } catch (error) {
     if (error instanceof CodecError && error.code === "DECRYPT_FAILED") return undefined;
     throw error;
   }
-  return joined(chunks);
+  const chunks: Uint8Array[] = [];
+  let start = 0;
+  for (let end = chunkBytes; end < lastStart; start = end, end += chunkBytes) {
+    const padding = paddingOf(full, end - BLOCK_BYTES);
+    if (padding === 0) return undefined;
+    chunks.push(full.subarray(start, end - padding));
+    // CBC has combined the next chunk's first block with the block before it, instead of the IV.
+    for (let i = 0; i < BLOCK_BYTES; i++) full[end + i]! ^= bytes[end - BLOCK_BYTES + i]! ^ key[i]!;
+  }
+  return joined([...chunks, full.subarray(start), last]);
 }
 
 /** Decrypts all blocks as a single chunk, without removing any padding. */
