@@ -501,7 +501,12 @@ describe("the first sentence of ringlet status", () => {
     ],
     [
       "Unavailable: this node has left the strict databases.",
-      strict({ leader: null, votersPresent: 0, waits: "this node has left the strict databases" }),
+      strict({
+        leader: null,
+        votersPresent: 0,
+        hasLeft: true,
+        waits: "this node has left the strict databases",
+      }),
     ],
     ["Unavailable: the strict databases have no leader.", strict({ leader: null })],
     [
