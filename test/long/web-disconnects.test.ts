@@ -1,4 +1,7 @@
 // Clients that disconnect while a blocking command waits: in a Durable Object, on Deno and on Bun.
+// Those two runtimes also have their own node:http.
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
 import { testDirectory } from "../system/helpers/certificates.ts";
@@ -15,16 +18,34 @@ import {
 import { inBun, inDeno, NODE_RIGHTS } from "./package/runtimes.ts";
 import { workerStarter } from "./package/workerd.ts";
 
+/** Starts a server on Deno or Bun, and resolves to the URL of its HTTP API. */
+async function startIn(name: string, context: TestContext, flags: string[] = []): Promise<string> {
+  const runtime = name === "Bun" ? inBun(context) : inDeno(context, testDirectory(), NODE_RIGHTS);
+  const node = await startNode({ ...runtime, flags: ["--web-listen", "127.0.0.1:0", ...flags] });
+  return /web on (http:\/\/127\.0\.0\.1:\d+)/.exec(node.stdout)![1]!;
+}
+
 it.for(["Deno", "Bun"])(
   "%s pops no element for a client that has disconnected",
   async (name, context) => {
-    const runtime = name === "Bun" ? inBun(context) : inDeno(context, testDirectory(), NODE_RIGHTS);
-    const node = await startNode({ ...runtime, flags: ["--web-listen", "127.0.0.1:0"] });
-    const url = /web on (http:\/\/127\.0\.0\.1:\d+)/.exec(node.stdout)![1]!;
+    const url = await startIn(name, context);
     await checkDisconnects(url, overHttp(url));
     await checkDisconnects(url, await overWebSocket(url.replace("http", "ws"), "client"));
   },
 );
+
+it.for(["Deno", "Bun"])("%s serves the request after a refused body", async (name, context) => {
+  const flags = ["--web-message-bytes", "1mb"];
+  const { port } = new URL(await startIn(name, context, flags));
+  const socket = connect(Number(port), "127.0.0.1");
+  onTestFinished(() => void socket.destroy());
+  const body = "x".repeat(2 * 1024 * 1024);
+  socket.write(
+    `POST /set/key HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n`,
+  );
+  socket.write(`${body}GET /ping HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`);
+  expect(await text(socket)).toMatch(/^HTTP\/1.1 413 .*"PONG"/s);
+});
 
 describe("a Durable Object", () => {
   async function startObject(context: TestContext, flags: readonly string[] = []) {

@@ -114,6 +114,11 @@ export class HttpConnection extends Duplex implements ResponseSocket {
     return queuedInHandle(this.socket);
   }
 
+  /** Deno's node:http calls it on every connection. HttpConnections enforces the timeouts. */
+  setTimeout(): this {
+    return this;
+  }
+
   /** Closes the connection after its output. node:http calls it after the last response. */
   destroySoon(): void {
     this.end(() => this.destroy());

@@ -221,7 +221,8 @@ async function answer(
   if ("reason" in body) {
     const response = await plainResponse(refuse(body, headers.origin ?? null));
     // A client that is already sending a body can keep its connection: the body is discarded, and
-    // the client then reads the response.
+    // the client then reads the response. Deno does not discard the body by itself.
+    incoming.resume();
     if (waits) response.headers.connection = "close";
     send(response, outgoing);
     return;
