@@ -5,7 +5,7 @@ import { EMBEDDED_ADDRESS } from "../../transport/embedded-address.ts";
 import type { Listener } from "../../transport/stream.ts";
 import type { EmbeddedWeb, ServedNode } from "../served-node.ts";
 import { WebDoor } from "./door.ts";
-import { IdleClients } from "./idle-clients.ts";
+import type { IdleClients } from "./idle-clients.ts";
 import { addWebMetrics } from "./metrics.ts";
 
 /** Starts a server for the HTTP requests and WebSockets of clients. */
@@ -13,15 +13,17 @@ export type ListenWeb = (door: WebDoor) => Promise<Listener>;
 
 /**
  * Starts listening and resolves to the listener. Call it at most once per node. Throws RingletError
- * MEMCACHED_BEHIND if the node has a memcached backend.
+ * MEMCACHED_BEHIND if the node has a memcached backend. Without `idle`, each request gets a new
+ * client. A Durable Object needs that, because an idle client would keep it from hibernating.
  */
 export async function listenWeb(
   served: ServedNode,
   listen: ListenWeb,
   codec: ClientCodec,
+  idle?: IdleClients,
 ): Promise<Listener> {
   served.requireRedis();
-  const door = webDoor(served, codec, false, new IdleClients(served));
+  const door = webDoor(served, codec, false, idle);
   addWebMetrics(served.metrics, door);
   const listener = await listen(door);
   served.addListener(listener);

@@ -454,6 +454,11 @@ describe("an object", () => {
     }
   });
 
+  it("retains no client of an HTTP request, which would keep it awake", async () => {
+    await http("GET", "key");
+    expect(String(await http("CLIENT", "LIST")).match(/addr=worker/g)).toHaveLength(1);
+  });
+
   it("stays awake for an event stream", async () => {
     const headers = { authorization: "Bearer secret" };
     const { body } = await fetch(`http://${base()}/subscribe/news`, { headers });

@@ -93,6 +93,15 @@ it("pipelined requests run in order, wherever their input is split", async () =>
   }
 });
 
+it("the requests of a connection share a client", async () => {
+  const before = await info("total_connections_received");
+  const socket = await open();
+  socket.write(request("/ping").repeat(100));
+  await read(socket, 100);
+  // The first request has a client of its own, and a pause of a second closes the shared client.
+  expect((await info("total_connections_received")) - before).toBeLessThan(50);
+});
+
 it("a client that closes its side after a pipeline gets all responses", async () => {
   const socket = await open();
   socket.end(PIPELINE.repeat(5));

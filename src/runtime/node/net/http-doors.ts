@@ -7,6 +7,7 @@ import type { Codec } from "../../../codec/codec.ts";
 import { listenStats } from "../../../doors/admin-http/listen.ts";
 import type { HttpHandler } from "../../../doors/admin-http/stats.ts";
 import type { WebDoor } from "../../../doors/http-api/door.ts";
+import { IdleClients } from "../../../doors/http-api/idle-clients.ts";
 import { listenWeb } from "../../../doors/http-api/listen.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
 import type { Listener } from "../../../transport/stream.ts";
@@ -44,7 +45,7 @@ export function listenForWeb(
       memory: served.memory,
       admission: { ...admission, protocol: tls === undefined ? "web" : undefined },
     });
-  return listenWeb(served, listen, codec);
+  return listenWeb(served, listen, codec, new IdleClients(served));
 }
 
 /**

@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import type { WebDoor } from "../../../../src/doors/http-api/door.ts";
+import { IdleClients } from "../../../../src/doors/http-api/idle-clients.ts";
 import { listenWeb } from "../../../../src/doors/http-api/listen.ts";
 import { Tickets } from "../../../../src/server/tickets/tickets.ts";
 import { unfriendlyText } from "../../../unfriendly-data.ts";
@@ -19,7 +20,7 @@ async function start(settings: Partial<SettingValues> = {}, tickets?: Tickets) {
     door = opened;
     return { host: "127.0.0.1", port: 8104, close: async () => {} };
   };
-  await listenWeb(node.served, listen, codec);
+  await listenWeb(node.served, listen, codec, new IdleClients(node.served));
   const admin = node.connect();
   if (settings.password) admin.run("AUTH", settings.password);
   /** Sends a pipeline on a keep-alive connection. Resolves to the status and the body. */
