@@ -164,14 +164,11 @@ it.for(RUNTIMES)(
     // A session that is not resumed cannot outlive its certificate. Deno has a test of its own.
     if (name !== "Deno") expect(namesOf(trusted.filter((one) => one.hasResumed))).toEqual([]);
 
-    // Bun's HTTPS listeners keep their CA until the node restarts.
-    const renewed: Protocol[] = name === "Bun" ? ["redis", "memcached", "peer"] : ALL;
-    const former = trusted.filter(({ protocol }) => renewed.includes(protocol));
     copyFileSync(other.file, member.caFile);
     const successor = other.issue("successor");
     const probes = () => clientsOf(member, successor, ["redis", "peer"]);
     await until(async () => (await servedOf(probes())).length === probes().length);
-    expect(await servedOf(former), "after the CA was replaced").toEqual([]);
+    expect(await servedOf(trusted), "after the CA was replaced").toEqual([]);
   },
 );
 

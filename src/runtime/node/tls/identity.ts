@@ -39,9 +39,8 @@ interface Loaded {
   readonly hasIncompleteCa: boolean;
 }
 
-/** Bun's HTTPS server lacks the method. */
 interface SecureServer {
-  setSecureContext?(options: SecureContextOptions): void;
+  setSecureContext(options: SecureContextOptions): void;
 }
 
 export class TlsIdentity {
@@ -49,8 +48,7 @@ export class TlsIdentity {
   readonly trust: PeerTrust;
   readonly #files: TlsFiles;
   readonly #log: Logger;
-  /** The files that each server uses. */
-  readonly #servers = new Map<SecureServer, Loaded>();
+  readonly #servers = new Set<SecureServer>();
   readonly #renewal: Renewal;
   #loaded: Loaded;
 
@@ -79,9 +77,7 @@ export class TlsIdentity {
 
   /** The validity of the certificate and of its CA. Empty while no server uses them. */
   get status(): CertificateStatus[] {
-    if (this.#servers.size === 0) return [];
-    const outdated = [...this.#servers.values()].find((loaded) => loaded !== this.#loaded);
-    return statusOf(outdated ?? this.#loaded);
+    return this.#servers.size === 0 ? [] : statusOf(this.#loaded);
   }
 
   /** The context for new connections. */
@@ -108,8 +104,8 @@ export class TlsIdentity {
    */
   attach(server: SecureServer): () => void {
     // The files may have been reloaded since the server was created.
-    server.setSecureContext?.(this.options);
-    this.#servers.set(server, this.#loaded);
+    server.setSecureContext(this.options);
+    this.#servers.add(server);
     if (this.#servers.size === 1) this.#renewal.start();
     return () => {
       this.#servers.delete(server);
@@ -134,16 +130,7 @@ export class TlsIdentity {
   }
 
   #use(loaded: Loaded): void {
-    for (const server of this.#servers.keys()) {
-      if (server.setSecureContext === undefined) {
-        this.#log.warn(
-          "This runtime cannot replace the certificates of an HTTPS listener. Restart the node to use the new ones there.",
-        );
-        continue;
-      }
-      server.setSecureContext(loaded.options);
-      this.#servers.set(server, loaded);
-    }
+    for (const server of this.#servers) server.setSecureContext(loaded.options);
     this.#loaded = loaded;
     this.#warnOfIncompleteCa();
   }
