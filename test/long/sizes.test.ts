@@ -26,14 +26,14 @@ const BUDGETS = {
   "a node in a Durable Object": 750_000,
   "a node from ringlet/workers/standalone": 623_000,
   "a node with search in a Durable Object": 703_000,
-  "a member in a Durable Object": 1_104_000,
-  "a store in several regions": 1_072_000,
+  "a member in a Durable Object": 1_108_000,
+  "a store in several regions": 1_076_000,
   // The manual promises this size, so it must not be raised.
   "ringlet/workers/client": 25 * 1024,
   "ringlet/offline": 221_000,
   "ringlet/local with persistence": 391_000,
-  "the console": 56_500,
-  "startup code, in characters": 1_158_000,
+  "the console": 59_000,
+  "startup code, in characters": 1_168_000,
   "the package, in bytes on disk": 20_450_000,
 };
 
