@@ -14,7 +14,7 @@ fi
 
 # The Debian packages that download and boot the test machine (.ci/platforms), and cut the power.
 machine_programs=(apt-utils debian-archive-keyring e2fsprogs mmdebstrap mount procps systemd-container
-  util-linux xfsprogs)
+  util-linux xfsprogs cpio qemu-system-x86)
 
 # Installs the Debian packages that are missing. Debian starts the servers that it installs unless
 # policy-rc.d forbids it. Tests start their own.

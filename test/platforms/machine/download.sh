@@ -46,6 +46,11 @@ part_images() {
   (cd "$1/debs" && apt-ftparchive packages . > Packages)
 }
 
+# A kernel and a shell for the emulated machine that has control groups of version 2.
+part_kernel() {
+  debian "$1" --variant=extract --include=linux-image-cloud-amd64,busybox-static
+}
+
 part_conda() {
   rmdir "$1"
   micromamba create --yes --quiet --prefix "$1" --channel conda-forge docker-compose=5.5.1 \
@@ -91,6 +96,7 @@ part_npm() {
 node_version=$(node -p 'require("./test/packages/runtimes/package.json").dependencies.node24.split("@")[1]')
 part root
 part images
+part kernel
 part conda
 part node "$node_version" "$NPM"
 part npm "$(cat package-lock.json deploy/app/package.json)"
