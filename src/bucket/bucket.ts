@@ -19,7 +19,7 @@ import type { Sealer } from "./sealer.ts";
 
 const MIB = 1024 * 1024;
 
-/** The sizes at which the protocol acts. The simulator lowers them. */
+/** The sizes at which the protocol acts. The simulator and small containers lower them. */
 export const BUCKET_SIZES = {
   /** The pages in one snapshot part. */
   partBytes: 4 * MIB,
@@ -27,6 +27,8 @@ export const BUCKET_SIZES = {
   recordBytes: 8 * MIB,
   /** With this much pending, a home refuses writes, and a backup drops its pending changes. */
   maxPendingBytes: 64 * MIB,
+  /** A reader fetches this much ahead. */
+  fetchedBytes: 32 * MIB,
   /** A home replaces this many pending changes with a snapshot, because a record cannot be split. */
   maxBatchBytes: 1024 * MIB,
   /** A snapshot is due when the log exceeds both this size and the last snapshot. */
@@ -36,6 +38,12 @@ export const BUCKET_SIZES = {
   /** Old snapshots are thinned to one for each interval of this length. */
   thinningMs: 30 * 60_000,
 };
+
+/** Returns a share of the sizes on which the memory of a writer and of a reader depends. */
+export function bufferSizes(share: number): Partial<typeof BUCKET_SIZES> {
+  const names = ["partBytes", "recordBytes", "maxPendingBytes", "fetchedBytes"] as const;
+  return Object.fromEntries(names.map((name) => [name, Math.ceil(BUCKET_SIZES[name] * share)]));
+}
 
 export interface BucketParts {
   readonly store: ObjectStore;

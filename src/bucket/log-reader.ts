@@ -41,7 +41,6 @@ class Broken {
 
 /** The limits of the objects that are fetched ahead, and of those that are decompressed ahead. */
 const FETCHED_OBJECTS = 32;
-const FETCHED_BYTES = 32 * 1024 * 1024;
 const OPENED_OBJECTS = 4;
 /** A reader that is further behind than this uses a listing, and fetches in parallel. */
 const POLLED_RECORDS = 4;
@@ -249,7 +248,7 @@ export class LogReader implements Follower {
     const fetched = workAhead(
       objects,
       async ({ name }) => ({ name, sealed: await session.get(name) }),
-      ({ bytes }) => Math.max(1 / FETCHED_OBJECTS, bytes / FETCHED_BYTES),
+      ({ bytes }) => Math.max(1 / FETCHED_OBJECTS, bytes / session.bucket.sizes.fetchedBytes),
     );
     return workAhead(
       fetched,

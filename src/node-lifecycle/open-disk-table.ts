@@ -9,7 +9,7 @@ import { placeName } from "../ring/placement/member.ts";
 import type { Topology } from "../ring/placement/topology.ts";
 import type { RingMemory } from "../ring/ring-parts.ts";
 import type { Disk } from "../store/disk/disk.ts";
-import { loadLimits } from "../store/disk/entry-taker.ts";
+import { denseWithin, loadLimits } from "../store/disk/entry-taker.ts";
 import { FOUNDING_NODE, type Owner, STANDALONE_NODE } from "../store/disk/files.ts";
 import { storedRingFormat } from "../store/disk/manifest.ts";
 import { PersistedTable, type PersistedTableParts } from "../store/disk/persisted-table.ts";
@@ -108,7 +108,7 @@ function* openingTable(
     log,
     makeStore,
     isBackedUp,
-    limits: { ...limits, usualBytes: Math.min(limits.usualBytes, parts.denseBytes ?? Infinity) },
+    limits: denseWithin(limits, parts.denseBytes),
     loadAt: options.loadAt,
     acceptsLoss: settings.get("acceptDataLoss"),
   });

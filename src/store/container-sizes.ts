@@ -13,6 +13,13 @@ const BUFFERS = { share: 1 / 16, minBytes: 16 * MIB, maxBytes: 512 * MIB } as co
 /** The memory of a process under load, without data. */
 const PROCESS_BYTES = { standalone: 60 * MIB, ring: 80 * MIB, strict: 88 * MIB } as const;
 const SUPERVISOR_BYTES = 52 * MIB;
+/**
+ * The additional memory of a node with a bucket: for its code and garbage, and for the pending changes
+ * and the objects in transit at their usual sizes.
+ */
+const BUCKET_BYTES = { fixed: 32 * MIB, buffers: 128 * MIB } as const;
+/** From this limit on, the objects and buffers of a bucket have their usual sizes. */
+const FULL_BUCKET_LIMIT_BYTES = 1024 * MIB;
 /** The pages of a table, for each byte of data. Compaction maintains this (EmbeddedStore.compactWithin()). */
 export const TABLE_FACTOR = 1.1;
 /** The Raft log in memory of a member that has no other member to serve. */
@@ -30,6 +37,8 @@ export interface Layout {
    * snapshot that a strict member copies from another member.
    */
   readonly tables: number;
+  /** True if the node has a home or a backup in a bucket. */
+  readonly hasBucket?: boolean;
 }
 
 /** Returns the memory that writes leave free. */
@@ -38,6 +47,10 @@ export const marginBytes = (limitBytes: number, members: number): number =>
 
 export const bufferBytes = (limitBytes: number): number =>
   Math.max(BUFFERS.minBytes, Math.min(limitBytes * BUFFERS.share, BUFFERS.maxBytes));
+
+/** Returns the share of their usual sizes that the objects and buffers of a bucket get. */
+export const bucketShare = (limitBytes: number): number =>
+  Math.min(1, bufferBytes(limitBytes) / bufferBytes(FULL_BUCKET_LIMIT_BYTES));
 
 /** Returns the part of a container's free memory that the next command beside the server does not need. */
 export const besideCommand = (freeBytes: number): number => Math.max(0, freeBytes - COMMAND_BYTES);
@@ -79,9 +92,13 @@ export const logBytesFor = (dataBytes: number, hasOtherMembers: boolean): number
   Math.max(MIN_LOG_BYTES, hasOtherMembers ? dataBytes : 0);
 
 function safeDataBytes(limitBytes: number, layout: Layout): number {
-  const restBytes = limitBytes - marginBytes(limitBytes, layout.members) - processBytes(layout);
+  const ownBytes = processBytes(layout) + bucketBytes(limitBytes, layout);
+  const restBytes = limitBytes - marginBytes(limitBytes, layout.members) - ownBytes;
   return restBytes / TABLE_FACTOR / layout.tables;
 }
 
 const processBytes = ({ members, kind }: Layout): number =>
   members * PROCESS_BYTES[kind] + (members > 1 ? SUPERVISOR_BYTES : 0);
+
+const bucketBytes = (limitBytes: number, { hasBucket }: Layout): number =>
+  hasBucket ? BUCKET_BYTES.fixed + BUCKET_BYTES.buffers * bucketShare(limitBytes) : 0;

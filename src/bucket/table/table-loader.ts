@@ -23,7 +23,7 @@ import { FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import { DEVICE_FRAME } from "../../store/changes/devices.ts";
 import { loadWithoutCeiling, withoutCeiling } from "../../store/disk/ceiling.ts";
 import { EntryRoom } from "../../store/disk/entries.ts";
-import { EntryTaker, loadLimits } from "../../store/disk/entry-taker.ts";
+import { denseWithin, EntryTaker, loadLimits } from "../../store/disk/entry-taker.ts";
 import { EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { MAX_DATABASES } from "../../store/kernel/kernel.ts";
@@ -44,6 +44,8 @@ export interface TableLoaderParts {
   readonly settings: Settings;
   /** A table with more keys is not compared with digests. The default suits a node that is starting. */
   readonly maxVerifiedKeys?: number;
+  /** The bytes of pages above which the memory of overwritten data is reclaimed during the load. */
+  readonly denseBytes?: number | undefined;
 }
 
 /** The result of loading. It can be passed as NodeParts.loaded, or to a StagingNode. */
@@ -126,7 +128,7 @@ export class TableLoader implements LoadedTable {
   #current(): Attempt {
     if (this.#isFinished) throw new Error("the loaded table is already in use");
     if (this.#attempt !== undefined) return this.#attempt;
-    const { runtime, settings } = this.#parts;
+    const { runtime, settings, denseBytes } = this.#parts;
     const ceilingBytes = settings.get("ceilingBytes");
     // The new hash function also keeps the keys, which arrive in hash order, from clustering.
     const secret = runtime.randomBytes(SECRET_BYTES);
@@ -135,7 +137,7 @@ export class TableLoader implements LoadedTable {
       databases: MAX_DATABASES,
     });
     store.trackAccessesFor(settings.get("maxMemoryPolicy"));
-    const taker = new EntryTaker(store, loadLimits(ceilingBytes));
+    const taker = new EntryTaker(store, denseWithin(loadLimits(ceilingBytes), denseBytes));
     taker.beginFiles();
     this.#attempt = { store, taker, room: new EntryRoom(store), values: {} };
     return this.#attempt;

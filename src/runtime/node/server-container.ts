@@ -32,7 +32,8 @@ export const containerBytesFor = (given: Given): number | undefined =>
 /** Returns the bytes of pages within which a server tries to load its own table. */
 export function loadBytesFor(given: Given, members: number): number | undefined {
   const limitBytes = containerBytesFor(given);
-  const layout = { members, kind: members > 1 ? "ring" : "standalone", tables: 1 } as const;
+  const kind = members > 1 ? "ring" : "standalone";
+  const layout = { members, kind, tables: 1, hasBucket: Boolean(given.bucket) } as const;
   return limitBytes && (TABLE_FACTOR * dataBytesIn(limitBytes, layout)) / members;
 }
 
@@ -106,10 +107,11 @@ export function limitToContainer(served: ServedNode, given: Given, members: numb
 }
 
 function layoutOf(served: ServedNode, members: number, copiesSnapshots: boolean): Layout {
-  const { store, strict, ring } = served.dispatcher;
-  if (strict === undefined) return { members, kind: ring ? "ring" : "standalone", tables: 1 };
+  const { store, strict, ring, state } = served.dispatcher;
+  const common = { members, hasBucket: state.bucket !== undefined };
+  if (strict === undefined) return { ...common, kind: ring ? "ring" : "standalone", tables: 1 };
   const tables = 1 + Number(!areAllStrict(store, strict)) + Number(copiesSnapshots);
-  return { members, kind: "strict", tables };
+  return { ...common, kind: "strict", tables };
 }
 
 /** Returns the places of the other members of the node's Raft group. */

@@ -42,6 +42,12 @@ export function loadLimits(
   return { usualBytes: 0.875 * Math.min(ceilingBytes, sharedBytes), maxBytes };
 }
 
+/** Returns limits under which memory is reclaimed from `bytes` on at the latest. */
+export const denseWithin = (limits: LoadLimits, bytes = Number.POSITIVE_INFINITY): LoadLimits => ({
+  ...limits,
+  usualBytes: Math.min(limits.usualBytes, bytes),
+});
+
 /** The kernel trapped while it loaded an entry. The store must not be used any more. */
 export class EntryTrap extends Error {
   /** The offset of the entry in its file. */

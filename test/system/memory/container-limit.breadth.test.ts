@@ -1,15 +1,19 @@
 // Fills servers in real memory cgroups, reads their keys beside `ringlet status`, deletes half of the keys,
 // and fills them again. The test creates its groups below its own, which needs root. Runs alone, because it
 // writes at full speed.
+import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { testDirectory } from "../helpers/certificates.ts";
 import { places, startCluster } from "../helpers/cluster-harness.ts";
 import { type RunOptions, runRinglet, startNode } from "../helpers/harness.ts";
 import { clientOf } from "../members/machine.ts";
 
-const VALUE = "v".repeat(4000);
+/** The values of one pipeline. They are random, because a bucket compresses its objects. */
+const VALUES = Array.from({ length: 100 }, () => randomBytes(3000).toString("base64"));
+const VALUE_BYTES = 4000;
 let groups = 0;
 
 /** Returns the options that run a server in a new cgroup. */
@@ -23,7 +27,9 @@ function containerOf(context: TestContext, mebibytes: number): RunOptions {
     group = join("/sys/fs/cgroup", parent, `ringlet-test-${process.pid}-${groups++}`);
     mkdirSync(group);
     onTestFinished(() => expect.poll(() => rmdirSync(group)).toBeUndefined());
-    writeFileSync(join(group, v1 === undefined ? "memory.max" : "memory.limit_in_bytes"), limit);
+    const file = join(group, v1 === undefined ? "memory.max" : "memory.limit_in_bytes");
+    // The file exists only if the group has the memory controller.
+    writeFileSync(file, limit, { flag: "r+" });
   } catch (error) {
     context.skip(`cannot create a memory cgroup: ${error}`);
   }
@@ -38,8 +44,10 @@ function containerOf(context: TestContext, mebibytes: number): RunOptions {
 /** Returns the size of the values at the end of each of two fills, in MiB. */
 async function fillTwice(port: number, container: RunOptions, mebibytes: number) {
   const client = clientOf({ host: "127.0.0.1", port });
-  const send = async (command: string, first: number, ...rest: string[]) => {
-    const commands = Array.from({ length: 100 }, (_, at) => [command, `${first + at}`, ...rest]);
+  const send = async (command: string, first: number) => {
+    const commands = VALUES.map((value, at) => {
+      return [command, `${first + at}`, ...(command === "set" ? [value] : [])];
+    });
     const replies = (await client.pipeline(commands).exec())!;
     const errors = replies.flatMap(([error]) => error ?? []);
     for (const { message } of errors) expect(message).toMatch(/^OOM .* limit of the container/);
@@ -49,11 +57,11 @@ async function fillTwice(port: number, container: RunOptions, mebibytes: number)
   for (let round = 0, next = 0; round < 2; round++) {
     const first = next;
     // A cache refuses nothing.
-    const last = first + (mebibytes * 2 ** 20) / VALUE.length;
+    const last = first + (mebibytes * 2 ** 20) / VALUE_BYTES;
     for (let refusals = 0; refusals < 1000 && next < last; next += 100) {
-      refusals += await send("set", next, VALUE);
+      refusals += await send("set", next);
     }
-    sizes.push(((await client.dbsize()) * VALUE.length) / 2 ** 20);
+    sizes.push(((await client.dbsize()) * VALUE_BYTES) / 2 ** 20);
     const status = runRinglet(["status", "--node", `127.0.0.1:${port}`], container);
     for (let key = first; key < next; key += 100) expect(await send("get", key)).toBe(0);
     expect((await status).stdout).toMatch(/Healthy|Degraded|At risk/);
@@ -77,6 +85,20 @@ it.for([
     expect(Math.min(...(await fillTwice(node.port, container, limit)))).toBeGreaterThan(
       leastMebibytes,
     );
+  },
+);
+
+it.for(["home", "backup"])(
+  "a cache with a %s survives in a full container",
+  async (role, context) => {
+    const container = containerOf(context, 256);
+    const bucket = pathToFileURL(join(testDirectory(), "bucket")).href;
+    const storage = role === "home" ? [] : ["--data", testDirectory()];
+    const node = await startNode({
+      ...container,
+      flags: ["--bucket", bucket, ...storage, ...CACHE],
+    });
+    expect(Math.min(...(await fillTwice(node.port, container, 256)))).toBeGreaterThan(55);
   },
 );
 

@@ -2,16 +2,22 @@
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { connect } from "node:net";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import v8 from "node:v8";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
+import { linkBucket } from "../../../src/runtime/node/bucket/bucket-link.ts";
+import { readBucketSettings } from "../../../src/runtime/node/bucket/bucket-settings.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { requireContainerFor } from "../../../src/runtime/node/server-container.ts";
 import { LogMemory } from "../../../src/strict/log/log-memory.ts";
+import { testDirectory } from "../helpers/certificates.ts";
 import { freePorts } from "../helpers/free-ports.ts";
 import { orInMemory } from "../helpers/in-memory.ts";
 import { clientOf } from "../members/machine.ts";
 
+const { readFileSync } = fs;
 const MIB = 2 ** 20;
 const VALUE = "x".repeat(20_000);
 const REFUSED = /^OOM .* the memory limit of the container \(.*set --maxmemory 0/;
@@ -28,10 +34,10 @@ const MODES = [
 
 /** Replaces the files of the cgroup. `usedBytes` is its anonymous memory. */
 function imitate(container: { limitBytes: number; usedBytes(): number; swap?: boolean }) {
-  const { readFileSync } = fs;
   const files: Record<string, () => string> = {
     "/proc/self/cgroup": () => "0::/\n",
     "/proc/meminfo": () => `SwapTotal: ${container.swap ? 1000 : 0} kB\n`,
+    "/proc/sys/vm/swappiness": () => "60\n",
     "/sys/fs/cgroup/memory.max": () => `${container.limitBytes || "max"}\n`,
     "/sys/fs/cgroup/memory.stat": () => `anon ${container.usedBytes()}\nfile 999999999\n`,
   };
@@ -139,6 +145,50 @@ it.each(MODES)(
     expect(await keyCount()).toBeGreaterThan((19 * MIB) / VALUE.length);
   },
 );
+
+it("loads stored data whole if it exceeds what the container holds, and then refuses writes", async () => {
+  const options = { data: testDirectory() };
+  const before = await start(options, { isCommand: false });
+  expect(await before.fill()).toBe(1500);
+  await before.node.close();
+  const { errorOf, keyCount } = await start(options);
+  expect(await keyCount()).toBe(1500);
+  expect(await errorOf("SET", "key", VALUE)).toMatch(REFUSED);
+  for (let key = 0; key < 600; key++) expect(await errorOf("DEL", key)).toBe("");
+  await expect.poll(() => errorOf("SET", "key", VALUE)).toBe("");
+});
+
+const bucketUrl = () => pathToFileURL(join(testDirectory(), "bucket")).href;
+
+it("a home leaves memory for its bucket, and reuses the memory of deleted keys while it loads", async () => {
+  const options = { bucket: bucketUrl() };
+  const before = await start(options, { isCommand: false });
+  await before.fill();
+  const send = (count: number, command: (at: number) => (string | number)[]) =>
+    Promise.all(Array.from({ length: count }, (_, at) => before.node.execute(command(at))));
+  await send(750, (at) => ["DEL", 2 * at]);
+  await send(3000, (at) => ["SET", `small${at}`, "x".repeat(5000)]);
+  await before.node.close();
+  const { node, keyCount } = await start(options, { mebibytes: 220 });
+  expect(await keyCount()).toBe(3750);
+  const { settings, store } = node.served.node;
+  expect(Math.floor(settings.memoryLimitBytes / MIB)).toBe(32);
+  expect(store.kernel.heldBytes()).toBeLessThan(38 * MIB);
+});
+
+it.each([
+  ["a server in 256 MiB", 256, true, 1],
+  ["a server in 2 GiB", 2048, true, 4],
+  ["an embedded node", 256, false, 4],
+])("the buffers for a bucket fit %s", async (_, mebibytes, isCommand, partMebibytes) => {
+  imitate({ limitBytes: mebibytes * MIB, usedBytes: () => PROCESS_BYTES });
+  const settings = { bucket: bucketUrl() };
+  const { bucket } = readBucketSettings(settings, { isMember: false, hasBackend: false });
+  const link = await linkBucket(bucket, { settings, isCommand, log: SILENT });
+  onTestFinished(() => link.close());
+  const partBytes = partMebibytes * MIB;
+  expect(link.bucket.sizes).toMatchObject({ partBytes, maxPendingBytes: 16 * partBytes });
+});
 
 it("leaves the margin free beside a neighbour", async () => {
   const { container, fill, leaveFree } = await start({}, { mebibytes: 256 });

@@ -176,6 +176,7 @@ class BackupStart implements BucketHooks {
         runtime: nodeRuntime,
         log: this.#given.log,
         settings: new Settings(settings),
+        denseBytes: this.#link.denseBytes,
       };
       const loader = new TableLoader({ ...parts, kernel: loadTypes() });
       const loaded = await loadAt(bucket, loader, { signal });

@@ -1,10 +1,13 @@
 // A process's connection to its bucket, which outlives its nodes.
 import type { Logger } from "../../../base/logger.ts";
-import { Bucket } from "../../../bucket/bucket.ts";
+import { Bucket, bufferSizes } from "../../../bucket/bucket.ts";
 import type { WriterInfo } from "../../../bucket/format.ts";
 import { type BucketStatus, bucketStatus, type WriterStatus } from "../../../bucket/status.ts";
+import { bucketShare } from "../../../store/container-sizes.ts";
+import type { NodeOptions } from "../node-options.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { PROCESS_FACTS } from "../process-facts.ts";
+import { containerBytesFor, loadBytesFor } from "../server-container.ts";
 import { DEFAULT_LOG, printMessage, warnVisibly, withFields } from "../visible-warning.ts";
 import type { BucketSettings } from "./bucket-settings.ts";
 import { openBucket } from "./open-bucket.ts";
@@ -15,6 +18,8 @@ export interface BucketLink extends Omit<BucketSettings, "key"> {
   readonly address: URL | undefined;
   /** For messages about the bucket, which the user sees even if the application has no logger. */
   readonly log: Logger;
+  /** See TableLoaderParts.denseBytes. */
+  readonly denseBytes: number | undefined;
   readonly writer: WriterInfo;
   status(writer: WriterStatus): BucketStatus;
   close(): void;
@@ -23,7 +28,7 @@ export interface BucketLink extends Omit<BucketSettings, "key"> {
 /** Logs the bucket's role, and sends no request. Rejects like openBucket(). */
 export async function linkBucket(
   settings: BucketSettings,
-  given: Logger,
+  given: Pick<NodeOptions, "log" | "settings" | "isCommand">,
   runtime = nodeRuntime,
 ): Promise<BucketLink> {
   const { key, ...use } = settings;
@@ -33,8 +38,10 @@ export async function linkBucket(
     environment: process.env,
     letsProcessExit: runtime.holdProcess !== undefined,
   });
-  const log = given === DEFAULT_LOG ? STANDARD_ERROR : given;
-  const bucket = new Bucket({ store, sealer, runtime, log });
+  const log = given.log === DEFAULT_LOG ? STANDARD_ERROR : given.log;
+  const limitBytes = given.isCommand ? containerBytesFor(given.settings) : undefined;
+  const sizes = bufferSizes(bucketShare(limitBytes ?? Infinity));
+  const bucket = new Bucket({ store, sealer, runtime, log, sizes });
   log.info(roleText(use), { encrypted: key !== undefined });
   for (const warning of warnings) log.warn(warning);
   return {
@@ -42,6 +49,7 @@ export async function linkBucket(
     bucket,
     address,
     log,
+    denseBytes: limitBytes && loadBytesFor(given.settings, 1),
     writer: { description: `${PROCESS_FACTS.host} (pid ${process.pid})` },
     status: (writer) => bucketStatus(bucket, use, writer),
     close,

@@ -58,8 +58,14 @@ export class HomeTerm implements BucketHooks {
     link: BucketLink,
     { settings, configuration, log, ...options }: TermOptions,
   ): Promise<HomeTerm> {
-    const { bucket, isSynchronous, retentionMs } = link;
-    const loaded = new TableLoader({ kernel: loadTypes(), runtime: nodeRuntime, log, settings });
+    const { bucket, isSynchronous, retentionMs, denseBytes } = link;
+    const loaded = new TableLoader({
+      kernel: loadTypes(),
+      runtime: nodeRuntime,
+      log,
+      settings,
+      denseBytes,
+    });
     return new Promise((resolve, reject) => {
       const archive = () =>
         new Promise<ArchivedTable>((pass) =>

@@ -43,9 +43,10 @@ export class InstanceBackup {
   #knownAt: number;
 
   /** Sends no request. Rejects with RingletError BAD_SETTING or BUCKET_CREDENTIALS. */
-  static async open({ settings: given, log }: NodeOptions): Promise<InstanceBackup> {
-    const { bucket, settings } = readBucketSettings(given, { isMember: true, hasBackend: false });
-    return new InstanceBackup(await linkBucket(bucket, log), settings);
+  static async open(given: NodeOptions): Promise<InstanceBackup> {
+    const mode = { isMember: true, hasBackend: false };
+    const { bucket, settings } = readBucketSettings(given.settings, mode);
+    return new InstanceBackup(await linkBucket(bucket, given), settings);
   }
 
   constructor(link: BucketLink, settings: Partial<SettingValues>) {

@@ -51,7 +51,7 @@ async function start(given: NodeOptions, startNode: StartNode): Promise<Node> {
     hasBackend: given.backend !== undefined,
   });
   given.signal?.throwIfAborted();
-  const link = await linkBucket(bucket, given.log, given.runtime);
+  const link = await linkBucket(bucket, given, given.runtime);
   try {
     let startInRole = bucket.role === "home" ? startHome : startWithBackup;
     if (settings.strictDatabases !== undefined || given.cluster !== undefined) {

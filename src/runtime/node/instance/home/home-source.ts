@@ -68,7 +68,7 @@ export async function startHomeSource(
   // A mistake must not show only when the instance becomes the owner.
   await checkClientFiles(settings, given.listeners, false);
   const transport = await transportOf(settings, (given.tls as NodeTls | undefined)?.members);
-  const link = await linkBucket(read.bucket, given.log);
+  const link = await linkBucket(read.bucket, given);
   // The node has no links, and would warn that their settings have no effect.
   const ofNode = Object.entries(read.settings).filter(([name]) => !(name in LINK_SETTINGS));
   const options = { ...given, cluster: undefined, settings: Object.fromEntries(ofNode) };
