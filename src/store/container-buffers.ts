@@ -13,13 +13,15 @@ type BufferSetting = "inFlightBudgetBytes" | "maxRequestBytes" | "outputLimitByt
 export class ContainerBuffers {
   readonly #settings: Settings;
   readonly #members: number;
+  readonly #hasHints: boolean;
   /** The value that each setting has been given here, and the value that it would have otherwise. */
   readonly #values = new Map<BufferSetting, { imposed: number; usual: number }>();
 
-  /** `members` is the number of nodes that share the container. */
-  constructor(settings: Settings, members: number) {
+  /** `members` is the number of nodes that share the container. A standalone node has no hints. */
+  constructor(settings: Settings, members: number, hasHints: boolean) {
     this.#settings = settings;
     this.#members = members;
+    this.#hasHints = hasHints;
   }
 
   /** Must be called after each measurement. Without a container, the usual limits apply. */
@@ -37,7 +39,7 @@ export class ContainerBuffers {
       const shareBytes = (lowestBytes * CLIENTS_SHARE) / members;
       this.#lower("inFlightBudgetBytes", Math.min(stepBytes / 2, shareBytes));
     }
-    if (!settings.isExplicit("hintBytes")) {
+    if (this.#hasHints && !settings.isExplicit("hintBytes")) {
       this.#lower("hintBytes", container ? bufferBytes(lowestBytes) / members : Infinity);
     }
   }

@@ -85,7 +85,7 @@ export function limitToContainer(served: ServedNode, given: Given, members: numb
     strict.group.logMemoryBytes = () =>
       limit.ownDataBytes && logBytesFor(limit.ownDataBytes, others.length > 0);
   });
-  const buffers = new ContainerBuffers(settings, members);
+  const buffers = new ContainerBuffers(settings, members, node.ring !== undefined);
   const report = sizeReporter(served);
   const tick = () => {
     limit.expire();

@@ -224,6 +224,7 @@ it("follows a first limit at run time, and names the size that a small container
     .poll(() => keyCount().then(() => String(warn.mock.calls)))
     .toMatch(/too small.* at least 144 MiB/);
   expect(Math.round(((await fill()) * VALUE.length) / MIB)).toBe(6);
+  expect(String(warn.mock.calls)).not.toContain("has no effect");
 });
 
 it("refuses more members than the container holds, unless --maxmemory is 0", () => {
@@ -257,7 +258,7 @@ it.each([
   ["the free memory", {}, [16 * MIB, 4 * MIB]],
   ["its flag", { inFlightBudget: "64mb" }, [64 * MIB, 64 * MIB]],
 ])("takes the budget of all clients from %s", async (_, options, expected) => {
-  const { node, leaveFree } = await start(options);
+  const { node, leaveFree } = await start({ ...options, ...RING });
   const client = clientOf(node.address!);
   for (const [at, mebibytes] of [94, 20].entries()) {
     leaveFree(mebibytes * MIB);
