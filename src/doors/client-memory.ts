@@ -68,7 +68,7 @@ const STATE_SHARE = 1 / 2;
  * Above the budget, each client may still have this part of an equal share of the budget as input.
  * All of that comes on top of the budget.
  */
-const LIGHT = { share: 1 / 4, minBytes: 64 * 1024, maxBytes: 1024 * 1024 } as const;
+const LIGHT = { share: 1 / 4, minBytes: 128 * 1024, maxBytes: 1024 * 1024 } as const;
 /** Replies of an unforeseen size may take this multiple of the budget. */
 const MAX_OVERDRAFT = 1.25;
 /** The most large replies in one turn. Copying this much delays the other clients by about 10 ms. */
