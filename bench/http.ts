@@ -22,7 +22,7 @@ export async function httpBench(
   say: (line: string) => void,
 ): Promise<BenchSection> {
   const [webPort, basePort] = [await freePort(), await freePort()];
-  const flags = ["--web-listen", `127.0.0.1:${webPort}`, "--requirepass", PASSWORD];
+  const flags = ["--web-listen", `127.0.0.1:${webPort}`];
   const node = await startRinglet(processes, "Ringlet", flags);
   const module = fileURLToPath(new URL(import.meta.url.replace(/http(\.\w+)$/, "http-baseline$1")));
   const baseline = processes.fork(module, [String(basePort)]);
@@ -35,6 +35,12 @@ export async function httpBench(
   const goals: Goal[] = [];
   try {
     await untilOpen(processes, baseline, "node:http", basePort);
+    // The start of a server waits for a PONG without a login.
+    await (
+      await fetch(`http://127.0.0.1:${webPort}/config/set/requirepass/${PASSWORD}`, {
+        method: "POST",
+      })
+    ).text();
     await Promise.all(servers.map(({ port }) => ask(agent, port, `/set/key/${VALUE}`, "OK")));
     for (const [phase, count] of Object.entries(PHASES).slice(0, options.quick ? 1 : undefined)) {
       say(`http: ${phase}`);
