@@ -293,6 +293,11 @@ export class Elections {
     // A granted pre-vote carries the term that the candidate asked for.
     if (isPre && isGranted) reply({ ...answer, from: id, to: from, term });
     else send(from, answer);
+    // The leader holds entries back from some members. Such a member cannot win, so this member
+    // stands in its place, and does not wait for its own timeout.
+    const isBetter = isPre && term > this.#term && !isAtLeast(last, log.last);
+    if (isBetter && this.#member.lease !== undefined && this.#role.is === "follower")
+      this.campaign();
   }
 
   /**

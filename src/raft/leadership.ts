@@ -42,16 +42,18 @@ export class Leadership {
   #hasNews = false;
   /**
    * Whether there are unannounced commits that can wait for the next append. This happens only with
-   * leases, where followers learn of commits only from the leader.
+   * leases, where followers learn of commits only from the leader. Idle followers do not count.
    */
   #hasSilentCommits = false;
   /**
    * Whether entries are held back from members that the quorum does not need. See
-   * Progress.mayWait().
+   * Progress.mayWait(). The second field is for idle followers, and the first for the others.
    */
   #holdsEntries = false;
-  /** Whether the next flush() also sends everything that could be deferred. */
+  #holdsFromIdle = false;
+  /** Whether the next flush() sends everything that could be deferred, for the same two kinds. */
   #sendsAll = false;
+  #sendsToIdle = false;
   #committedAtTick: LogIndex = 0;
 
   constructor(member: LeadingMember) {
@@ -80,11 +82,29 @@ export class Leadership {
     return this.#hasSilentCommits || this.#holdsEntries;
   }
 
-  /** Makes the next flush() send all deferred entries and commits. */
-  sendDeferred(): void {
-    if (!this.hasDeferred) return;
-    this.#sendsAll = true;
-    this.#hasNews = true;
+  get hasReserve(): boolean {
+    const { committed, last } = this.#member.log;
+    return this.#holdsFromIdle && committed < last.index;
+  }
+
+  /** Makes the next flush() send deferred entries and commits. See Raft.sendDeferred(). */
+  sendDeferred(includesIdle: boolean): void {
+    if (includesIdle) {
+      for (const { isIdle } of this.#progress.values()) this.#sendsToIdle ||= isIdle;
+    }
+    this.#sendsAll ||= this.hasDeferred;
+    this.#hasNews ||= this.#sendsAll || this.#sendsToIdle;
+  }
+
+  setIdle(id: NodeId, ticks: number): void {
+    const progress = this.#progress.get(id);
+    if (progress === undefined || this.#lease === undefined) return;
+    // The follower may lack commits that no flag records.
+    if (progress.isIdle && ticks === 0) {
+      this.#sendsAll = true;
+      this.#hasNews = true;
+    }
+    progress.idleTicks = ticks;
   }
 
   /** Records that a member is waiting for the current end of the log to be committed. */
@@ -97,7 +117,8 @@ export class Leadership {
     const progress = this.#progress.get(id);
     if (progress === undefined || this.#lease === undefined) return;
     progress.awaits = Math.max(progress.awaits, index);
-    if (this.#holdsEntries || progress.told < this.#newsFor(progress)) this.#hasNews = true;
+    const isHeld = this.#holdsEntries || this.#holdsFromIdle;
+    if (isHeld || progress.told < this.#newsFor(progress, true)) this.#hasNews = true;
   }
 
   /**
@@ -211,7 +232,8 @@ export class Leadership {
   tick(): boolean {
     const { id, log, limits } = this.#member;
     this.#ticks++;
-    for (const progress of this.#progress.values()) {
+    for (const [other, progress] of this.#progress) {
+      if (progress.isIdle) this.setIdle(other, progress.idleTicks - 1);
       progress.pace.tick(log.committed < log.last.index);
       // Nothing was committed since the last tick, so the next commit may need this member.
       if (log.committed === this.#committedAtTick) progress.isSpare = false;
@@ -236,6 +258,7 @@ export class Leadership {
   /** Called when messages to a member may have been lost. */
   lost(id: NodeId): void {
     this.#progress.get(id)?.lost();
+    if (this.hasReserve) this.sendDeferred(true);
   }
 
   /** Counts a member for the next quorum check. It extends no lease, and confirms no read. */
@@ -253,6 +276,7 @@ export class Leadership {
     if (!this.#hasNews) return;
     this.#hasNews = false;
     this.#holdsEntries = false;
+    this.#holdsFromIdle = false;
     // A member whose client is waiting needs the entries in any case. If it gets them first, it
     // usually completes the quorum, so that later entries can be held back from the others.
     for (const [id, progress] of this.#progress) {
@@ -260,11 +284,12 @@ export class Leadership {
     }
     for (const [id, progress] of this.#progress) this.#sendTo(id, progress);
     this.#sendsAll = false;
+    this.#sendsToIdle = false;
     this.#hasSilentCommits = false;
     if (this.#lease === undefined) return;
     const { committed } = this.#member.log;
-    for (const { told, isPaused } of this.#progress.values()) {
-      if (told < committed && !isPaused) this.#hasSilentCommits = true;
+    for (const { told, isIdle, isPaused } of this.#progress.values()) {
+      if (told < committed && !isIdle && !isPaused) this.#hasSilentCommits = true;
     }
   }
 
@@ -338,8 +363,8 @@ export class Leadership {
     );
     log.commit(index);
     if (this.#lease === undefined) this.#hasNews = true;
-    else this.#hasSilentCommits = true;
     for (const progress of this.#progress.values()) {
+      if (this.#lease !== undefined && !progress.isIdle) this.#hasSilentCommits = true;
       if (progress.awaits > before) this.#hasNews = true;
       progress.isSpare = progress.matches < index;
     }
@@ -353,9 +378,13 @@ export class Leadership {
   /** Sends a member its pending entries. With `always`, sends an append even if it is empty. */
   #sendTo(id: NodeId, progress: Progress, always = false): void {
     const { log, limits, snapshot } = this.#member;
-    const isUrgent = always || this.#sendsAll || id === this.#transferTarget;
-    if (!isUrgent && progress.mayWait(limits.maxHeldBytes)) {
-      this.#holdsEntries ||= progress.unsentBytes !== 0;
+    const { isIdle } = progress;
+    const sendsAll = isIdle ? this.#sendsToIdle : this.#sendsAll;
+    const isUrgent = always || sendsAll || id === this.#transferTarget;
+    if (!isUrgent && progress.mayWait(limits.maxHeldBytes, log.last.index)) {
+      if (progress.unsentBytes === 0) return;
+      if (isIdle) this.#holdsFromIdle = true;
+      else this.#holdsEntries = true;
       return;
     }
     // An empty append follows the large entry, and is rejected if that entry is lost.
@@ -371,15 +400,15 @@ export class Leadership {
         return;
       }
       const entries = isCheck ? [] : this.#entriesFor(progress);
-      const committed = this.#newsFor(progress);
+      const committed = this.#newsFor(progress, isUrgent);
       const isProbe = progress.state === "probe" && progress.matches < log.last.index;
-      const mayWait = this.#hasSilentCommits && !this.#sendsAll;
+      const mayWait = (isIdle || this.#hasSilentCommits) && !sendsAll;
       const knows = progress.told >= committed || (mayWait && progress.awaits <= progress.told);
       if (entries.length === 0 && knows && !isProbe && !always) return;
       // Only a probe, or a check for lost messages, needs the response to an empty append.
       const needsResponse = entries.length !== 0 || always || progress.state === "probe";
       const isNotice = !needsResponse && this.#lease !== undefined;
-      progress.told = Math.max(committed, this.#committedBy(id, previous + entries.length));
+      progress.announced(Math.max(committed, this.#committedBy(id, previous + entries.length)));
       progress.sent(previous + entries.length, bytesOf(entries));
       progress.unsentBytes = progress.next > log.last.index ? 0 : Number.POSITIVE_INFINITY;
       this.#member.send(id, {
@@ -402,11 +431,13 @@ export class Leadership {
   /**
    * Returns the commit index to announce to a member. With leases this is the leader's applied
    * index, so that the leader can send the results of those entries along with it. A member that is
-   * waiting for a commit gets the actual commit index.
+   * waiting for a commit gets the actual commit index. An idle follower learns of commits in batches.
    */
-  #newsFor({ awaits, told }: Progress): LogIndex {
+  #newsFor(progress: Progress, isUrgent: boolean): LogIndex {
+    const { awaits, told } = progress;
     const { applied, committed } = this.#member.log;
-    return this.#lease === undefined || awaits > told ? committed : Math.max(told, applied);
+    if (this.#lease === undefined || awaits > told) return committed;
+    return !isUrgent && progress.mayMiss(applied) ? told : Math.max(told, applied);
   }
 
   /** Returns the index that a follower commits on its own once it holds the log up to `index`. */

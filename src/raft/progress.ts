@@ -21,6 +21,14 @@ type WindowLimits = Pick<RaftLimits, "maxAppendBytes" | "maxAppendsInFlight" | "
 const MAX_INSTALLING_CHECKS = 200;
 /** A client counts as waiting for this many quorum checks after its write was forwarded. */
 const AWAITING_CHECKS = 20;
+/** At most this many entries are held back. A follower that lacks many more counts as lagging. */
+const MAX_HELD_ENTRIES = 256;
+/**
+ * An idle follower learns of commits at the latest after this many entries or bytes. It cannot
+ * acknowledge new entries while it applies a batch, so a batch must be short.
+ */
+const MAX_UNTOLD_ENTRIES = 32;
+const MAX_UNTOLD_BYTES = 32 * 1024;
 
 export class Progress {
   /** The index up to which the follower's log is durable and matches the leader's. */
@@ -29,6 +37,10 @@ export class Progress {
   next: LogIndex;
   /** The last commit index sent to the follower. */
   told: LogIndex = 0;
+  /** The bytes sent since `told` has last advanced. */
+  #untoldBytes = 0;
+  /** The remaining ticks for which the follower counts as idle. See Raft.setIdle(). */
+  idleTicks = 0;
   /** The number of responses that this leader has received from the follower. */
   answers = 0;
   /** The highest index whose commit a client of the follower is waiting for. */
@@ -82,13 +94,30 @@ export class Progress {
     return this.#state === "replicate" && this.#lastLarge > this.matches;
   }
 
+  get isIdle(): boolean {
+    return this.idleTicks !== 0;
+  }
+
+  /** Returns true if an idle follower need not learn yet that the log is committed up to `index`. */
+  mayMiss(index: LogIndex): boolean {
+    const isShort = index - this.told < MAX_UNTOLD_ENTRIES && this.#untoldBytes < MAX_UNTOLD_BYTES;
+    return this.isIdle && isShort;
+  }
+
+  /** Records the commit index of an append. */
+  announced(index: LogIndex): void {
+    if (index > this.told) this.#untoldBytes = 0;
+    this.told = index;
+  }
+
   /**
    * Returns true if new entries can be held back, up to `mostBytes`, because the other members
    * commit them and no client of this follower is waiting. A message with many entries costs both
-   * sides little more than a message with one.
+   * sides little more than a message with one. `last` is the end of the leader's log.
    */
-  mayWait(mostBytes: number): boolean {
-    const isNeeded = !this.isSpare || this.awaits > this.told;
+  mayWait(mostBytes: number, last: LogIndex): boolean {
+    const isNeeded =
+      !this.isSpare || this.awaits > this.told || last - this.next >= MAX_HELD_ENTRIES;
     return !isNeeded && this.#state === "replicate" && this.unsentBytes < mostBytes;
   }
 
@@ -146,6 +175,7 @@ export class Progress {
     this.next = last + 1;
     this.#inFlight.push({ last, bytesBefore: this.#sentBytes });
     this.#sentBytes += bytes;
+    this.#untoldBytes += bytes;
     if (bytes > LARGE_ENTRY_BYTES) this.#lastLarge = last;
     if (this.unsentBytes === Number.POSITIVE_INFINITY) this.pace.sent(bytes);
   }
@@ -188,6 +218,7 @@ export class Progress {
 
   /** Falls back to probing, because appends in flight may have been lost. */
   lost(): void {
+    this.idleTicks = 0;
     if (this.#state === "replicate") this.#probe(this.matches + 1);
   }
 

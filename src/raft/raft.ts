@@ -186,18 +186,32 @@ export class Raft {
   /**
    * Whether this leader is deferring commits or entries until more entries follow or sendDeferred()
    * is called. Under load more entries follow at once, so deferring saves messages. Commits are
-   * deferred only with leases, and entries only if `maxHeldBytes` is above 0.
+   * deferred only with leases, and entries only if `maxHeldBytes` is above 0. Idle followers do not
+   * count, because heartbeats bring them up to date.
    */
   get hasDeferred(): boolean {
     return this.#leadership()?.hasDeferred === true;
   }
 
+  /** Whether uncommitted entries are held back from an idle follower, which could commit them. */
+  get hasReserve(): boolean {
+    return this.#leadership()?.hasReserve === true;
+  }
+
   /**
-   * Sends all deferred entries and commits. The host calls this when the log has been idle for a
-   * while, or when the members that were sent the entries do not respond.
+   * Sends deferred entries and commits. The host calls this when the members that were sent the
+   * entries do not respond, and without `includesIdle` when no entry has followed for a while.
    */
-  sendDeferred(): void {
-    this.#leadership()?.sendDeferred();
+  sendDeferred(includesIdle = true): void {
+    this.#leadership()?.sendDeferred(includesIdle);
+  }
+
+  /**
+   * Reports that for the next `ticks` nobody waits for a follower to apply entries, unless hurry() or
+   * a read says so. The follower then learns of commits in batches. 0 ends that state. Needs leases.
+   */
+  setIdle(id: NodeId, ticks: number): void {
+    this.#leadership()?.setIdle(id, ticks);
   }
 
   /** Makes the leader notify a member as soon as the current end of the log is committed. */

@@ -83,6 +83,14 @@ import { fromValkeySyntax, runForValkeyLibrary } from "./valkey-libraries.ts";
 import type { WholeServer } from "./whole-server/whole-server.ts";
 import { WriteSeriesTable } from "./write-series.ts";
 
+/** The commands that monitoring sends all the time. They do not wake an idle follower. */
+const PROBES: ReadonlySet<string> = new Set(["ping", "info"]);
+/** The commands after which a client sees the strict databases without asking the leader. */
+const OBSERVING: ReadonlySet<string> = new Set([
+  ...["subscribe", "psubscribe", "ssubscribe", "monitor"],
+  ...["readonly", "ringlet|consistency", "ringlet|changes"],
+]);
+
 export class Dispatcher implements CommandHost {
   readonly store: EmbeddedStore;
   readonly settings: Settings;
@@ -246,6 +254,7 @@ export class Dispatcher implements CommandHost {
       strict.reportSlowRuns(new SlowRuns(this.timings, runtime));
       clients.onAdd(({ session }) => session.keepStrict(this.#strictDatabases));
       strict.attach({ clients, monitors, publish: (...words) => void channels.deliver(...words) });
+      strict.group.observers.push(() => this.#hasObservers());
       this.clustering.useStrict(strict);
       strict.machine.onDatabaseCount(() => this.#followDatabaseCount());
     });
@@ -359,6 +368,7 @@ export class Dispatcher implements CommandHost {
       this.#untilChecked(args) ??
       this.#untilLogVersion(session, args) ??
       this.#untilDatabase(session, args) ??
+      this.#untilAwake(args) ??
       (session.isTrusted ? undefined : this.access.untilCurrent()) ??
       (session.authenticated ? this.untilLinked?.(this.#rowOf(args)?.fullName ?? "") : undefined) ??
       this.fence?.hold(session, this.#rowOf(args), args) ??
@@ -411,6 +421,27 @@ export class Dispatcher implements CommandHost {
     const promise = database === undefined ? undefined : wait.until(Number(database));
     if (promise !== undefined) this.#awaitedDatabase.add(session);
     return promise;
+  }
+
+  /**
+   * Wakes an idle follower. A command that starts to observe the strict databases waits until the
+   * follower has caught up, so that it sees neither old data nor the events of earlier writes.
+   */
+  #untilAwake(args: Arguments): Promise<void> | undefined {
+    const idle = this.strict?.group.idle;
+    if (idle?.mayLag !== true) return undefined;
+    const name = this.#rowOf(args)?.fullName ?? "";
+    const awake = PROBES.has(name) ? undefined : idle.attend();
+    return OBSERVING.has(name) ? awake : undefined;
+  }
+
+  /** Returns true if a client sees writes to the strict databases as soon as this member applies them. */
+  #hasObservers(): boolean {
+    if (this.channels.counters.subscribers !== 0 || this.monitors.isActive) return true;
+    for (const { session } of this.clients) {
+      if (session.reads === "here" || session.tracker !== undefined) return true;
+    }
+    return false;
   }
 
   /** The table's changes, while a script has writes that a standalone node has yet to store. */

@@ -197,9 +197,10 @@ export class StrictKeyspace implements Keyspace {
     this.#lines = new WaitingLines({
       self: toHex(runtime.randomBytes(8)),
       runtime,
-      hurry: member.hurry,
+      hurry: () => member.hurry(false),
     });
     machine.waiting = this.#lines;
+    member.observers.push(() => this.#lines.hasOwnClients || this.changes.isListening);
     machine.onSlots(() => this.#lines.callAll());
     machine.onError = this.counters.countError;
     const setReplyLimit = followReplyLimit(settings, () => machine.store);

@@ -114,7 +114,12 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
       addLogScripts(store, log, guard, parts.lua, publish, shards?.scriptSlot(store));
     },
   });
-  const messages = new ScriptMessages(machine, runtime, (): boolean => member.isReady);
+  const messages = new ScriptMessages(
+    machine,
+    runtime,
+    (): boolean => member.isReady,
+    (): void => void member.idle.attend(),
+  );
   // The leader of a shard sends the messages of scripts over the links, like all other messages.
   if (shards === undefined) node.messages?.follow(messages);
   const store = storeOf(parts, fullName, !isSpare && isSoleFounder({ links, who }));

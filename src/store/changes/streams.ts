@@ -97,11 +97,11 @@ export class ChangeStreams implements FeedListener {
     this.#observers = [...this.#observers, observer];
     return () => {
       this.#observers = this.#observers.filter((other) => other !== observer);
-      if (!this.#isListening) this.#store?.changes.follow(undefined);
+      if (!this.isListening) this.#store?.changes.follow(undefined);
     };
   }
 
-  get #isListening(): boolean {
+  get isListening(): boolean {
     return this.#run !== "" || this.#observers.length !== 0;
   }
 
@@ -111,7 +111,7 @@ export class ChangeStreams implements FeedListener {
 
   #listen(): void {
     const store = this.#store;
-    if (!this.#isListening && store?.changes.follow(this) === false) throw store.outOfMemory();
+    if (!this.isListening && store?.changes.follow(this) === false) throw store.outOfMemory();
   }
 
   #leave(follower: ChangeFollower): void {
@@ -147,7 +147,7 @@ export class ChangeStreams implements FeedListener {
   moveTo(store: EmbeddedStore): void {
     this.#store = store;
     store.fieldEvents.listen(this.#onFieldEvent);
-    if (!this.#isListening) return;
+    if (!this.isListening) return;
     store.changes.follow(this);
     this.missed();
   }
@@ -172,7 +172,7 @@ export class ChangeStreams implements FeedListener {
     this.#lingering?.cancel();
     this.#lingering = undefined;
     this.#run = "";
-    if (!this.#isListening) this.#store?.changes.follow(undefined);
+    if (!this.isListening) this.#store?.changes.follow(undefined);
     this.#log = new ChangeLog(this.#parts.maxBytes);
   }
 

@@ -10,7 +10,7 @@ export interface FreshnessParts {
   readonly member: {
     /** Whether local reads up to this moment were linearizable. */
     readonly isLinearizable: boolean;
-    catchUp(timeoutMs: number): Promise<void>;
+    catchUpQuietly(timeoutMs: number): Promise<void>;
   };
 }
 
@@ -44,7 +44,7 @@ export class Freshness {
     this.#askedAt = now;
     this.#isAsking = true;
     member
-      .catchUp(TIMEOUT_MS)
+      .catchUpQuietly(TIMEOUT_MS)
       .then(
         () => {
           this.#newestAt = now;

@@ -665,6 +665,7 @@ export class Proposals implements ProposalTaker {
   #isLocal({ isRead, reads }: Proposal): boolean {
     const { machine, member } = this.#parts;
     if (!isRead || reads !== "here" || !machine.isSettled) return false;
+    void member.idle.attend();
     return machine.store !== undefined && member.hasState && member.checks?.isWrong !== true;
   }
 

@@ -71,6 +71,8 @@ export interface LogHostParts {
  */
 const SILENT_MS = 2;
 const BUSY_SILENT_MS = 6;
+/** The same wait if only idle followers lack entries. It then only detects a stalled commit. */
+const STALL_MS = 5;
 /** The number of such waits after which deferred entries and commits are sent even under load. */
 const MOST_SILENCES = 4;
 /**
@@ -219,9 +221,9 @@ export class LogHost {
 
   readonly #runGuarded = (): void => this.#parts.guard(this.#run);
 
-  /** Sends all deferred entries and commits to the other members. */
-  sendDeferred(): void {
-    this.#parts.raft.sendDeferred();
+  /** See Raft.sendDeferred(). */
+  sendDeferred(includesIdle: boolean): void {
+    this.#parts.raft.sendDeferred(includesIdle);
     this.touch();
   }
 
@@ -240,7 +242,7 @@ export class LogHost {
 
   readonly #run = (): void => {
     if (this.#isClosed) return;
-    const { raft, machine, begin, flush } = this.#parts;
+    const { machine, begin, flush } = this.#parts;
     const appliedBefore = machine.index;
     begin();
     this.#doWhatIsReady();
@@ -251,24 +253,28 @@ export class LogHost {
       this.#doWhatIsReady();
     }
     this.#parts.applied();
-    if (this.#announceTimer === undefined && raft.hasDeferred) this.#announceLater();
+    if (this.#announceTimer === undefined) this.#announceLater();
     flush();
   };
 
   /**
    * Sends deferred entries and commits when no new entries follow, when the commit index stalls, or
-   * after MOST_SILENCES waits.
+   * after MOST_SILENCES waits. Only a stall involves idle followers.
    */
   #announceLater(times = 1): void {
     const { raft, runtime, scheduler } = this.#parts;
-    const { log } = raft;
+    const { log, hasDeferred } = raft;
+    if (!hasDeferred && !raft.hasReserve) return;
     const { committed } = log;
     const last = log.last.index;
-    this.#announceTimer = runtime.after(scheduler.isBusy ? BUSY_SILENT_MS : SILENT_MS, () => {
+    const ms = scheduler.isBusy ? BUSY_SILENT_MS : hasDeferred ? SILENT_MS : STALL_MS;
+    this.#announceTimer = runtime.after(ms, () => {
       this.#announceTimer = undefined;
-      if (log.last.index === last || log.committed === committed || times === MOST_SILENCES) {
-        this.sendDeferred();
-      } else if (raft.hasDeferred) this.#announceLater(times + 1);
+      const isStalled = log.committed === committed && committed < last;
+      const isDue =
+        log.last.index === last || log.committed === committed || times >= MOST_SILENCES;
+      if (isStalled || (isDue && raft.hasDeferred)) this.sendDeferred(isStalled);
+      else this.#announceLater(times + 1);
     });
   }
 

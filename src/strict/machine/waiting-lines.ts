@@ -154,6 +154,10 @@ export class WaitingLines implements Waiting {
     return { keys: keysOf(lines), withRemoval: keysOf(ofGroups) };
   }
 
+  get hasOwnClients(): boolean {
+    return this.#calls.size !== 0;
+  }
+
   /** Registers a local client that may have to block. `call` makes the client retry. */
   enter(call: () => void): WaiterId {
     this.#calls.set(++this.#lastNumber, call);

@@ -19,6 +19,7 @@ export class ScriptMessages implements OwnMessages {
   readonly #machine: Pick<StrictMachine, "index">;
   readonly #runtime: Pick<Runtime, "after" | "monotonic">;
   readonly #isReady: () => boolean;
+  readonly #onWait: (() => void) | undefined;
   #lastPublished = 0;
   /** The last position that was not reached in time. */
   #missed = 0;
@@ -27,7 +28,9 @@ export class ScriptMessages implements OwnMessages {
     machine: Pick<StrictMachine, "index">,
     runtime: Pick<Runtime, "after" | "monotonic">,
     isReady: () => boolean,
+    onWait?: () => void,
   ) {
+    this.#onWait = onWait;
     this.#machine = machine;
     this.#runtime = runtime;
     this.#isReady = isReady;
@@ -51,6 +54,7 @@ export class ScriptMessages implements OwnMessages {
     const { index } = this.#machine;
     // A member that is catching up would otherwise wait again for each message.
     if (index >= place || index < this.#missed) return undefined;
+    this.#onWait?.();
     const since = this.#runtime.monotonic();
     return new Promise((resolve) => {
       const look = (): void => {

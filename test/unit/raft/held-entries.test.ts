@@ -14,7 +14,8 @@ import { Group, text } from "./group.ts";
 /** "a" leads, and has committed its last entry with "b". */
 function begin(limits: Partial<RaftLimits> = { maxHeldBytes: 1000 }) {
   const configuration = { voters: ["a", "b", "c"], outgoing: [], learners: [] };
-  const lease = { ms: 300, now: () => 1000 };
+  const clock = { now: 1000 };
+  const lease = { ms: 300, now: () => clock.now };
   const on = new Group({ raft: Raft, configuration, isVolatile: true, lease, limits });
   on.elect("a");
   const [a, b, c] = ["a", "b", "c"].map((id) => on.member(id).raft) as [Raft, Raft, Raft];
@@ -25,7 +26,7 @@ function begin(limits: Partial<RaftLimits> = { maxHeldBytes: 1000 }) {
     on.settle(isCut);
   };
   const lacks = ({ log }: Raft) => a.log.last.index - log.last.index;
-  return { on, a, b, c, write, lacks };
+  return { on, a, b, c, write, lacks, clock };
 }
 
 test("a follower outside the quorum gets deferred entries in a single message", () => {
@@ -72,6 +73,92 @@ test.each<[string, (raft: Record<"a" | "c", Raft>) => void]>([
   happen({ a, c });
   on.settle();
   expect(c.log.last.index).toBeGreaterThanOrEqual(index);
+});
+
+test("a follower outside the quorum never lacks enough entries to count as lagging", () => {
+  const { c, write, lacks } = begin({ maxHeldBytes: 1_000_000 });
+  for (let n = 0; n < 300; n++) write();
+  expect(lacks(c)).toBe(300 - 257);
+});
+
+test("a follower with a longer log stands as soon as it refuses a pre-vote", () => {
+  const { on, b, c, write, clock } = begin();
+  write();
+  clock.now += 300;
+  b.lost("a");
+  c.campaign();
+  on.settle(({ from, to }) => from === "a" || to === "a");
+  expect(b.role).toBe("leader");
+});
+
+/** Both followers are idle for ten ticks. */
+function beginIdle() {
+  const all = begin({ maxHeldBytes: 1_000_000, electionTicks: 100 });
+  for (const id of ["b", "c"]) all.a.setIdle(id, 10);
+  const behind = ({ log }: Raft) => all.a.log.committed - log.committed;
+  return { ...all, behind };
+}
+
+test("idle followers get commits and held entries with the next heartbeat", () => {
+  const { on, a, b, c, write, lacks, behind } = beginIdle();
+  for (let n = 0; n < 5; n++) write();
+  a.sendDeferred(false);
+  on.settle();
+  expect([a.hasDeferred, lacks(b), behind(b), lacks(c)]).toEqual([false, 0, 5, 5]);
+  a.tick();
+  on.settle();
+  expect([behind(b), behind(c)]).toEqual([0, 0]);
+});
+
+test.each([
+  ["entries", 33, "x"],
+  ["bytes", 5, "x".repeat(10_000)],
+])(
+  "an idle follower in the quorum has a limit for the %s that it has yet to apply",
+  (_, count, command) => {
+    const { b, write, behind } = beginIdle();
+    for (let n = 1; n < count; n++) write(command);
+    expect(behind(b)).toBe(count - 1);
+    write(command);
+    expect(behind(b)).toBe(1);
+  },
+);
+
+test.each<[string, (raft: Record<"a" | "c", Raft>) => void]>([
+  ["it is no longer idle", ({ a }) => a.setIdle("c", 0)],
+  ["one of its clients writes", ({ a }) => a.hurry("c")],
+  ["one of its clients reads", ({ c }) => c.readIndex(1)],
+  ["the host asks for it", ({ a }) => a.sendDeferred()],
+])("an idle follower gets all commits when %s", (_, happen) => {
+  const { on, a, c, write, behind } = beginIdle();
+  write();
+  happen({ a, c });
+  on.settle();
+  expect(behind(c)).toBe(0);
+});
+
+test("an idle follower replaces a follower whose link is lost at once", () => {
+  const { on, a, write } = beginIdle();
+  const isOfB = ({ to }: Message) => to === "b";
+  write();
+  write("y", isOfB);
+  expect(a.hasReserve).toBe(true);
+  a.lost("b");
+  on.settle(isOfB);
+  expect(a.log.committed).toBe(a.log.last.index);
+});
+
+test.each<[string, (leader: Raft) => void]>([
+  ["its link is lost", (a) => a.lost("b")],
+  ["its report has expired", (a) => Array.from({ length: 10 }, () => a.tick())],
+])("a follower is no longer idle when %s", (_, happen) => {
+  const { on, a, b, write, behind } = beginIdle();
+  happen(a);
+  on.settle();
+  write();
+  a.sendDeferred(false);
+  on.settle();
+  expect(behind(b)).toBe(0);
 });
 
 /** "c" is back, and lacks 100 entries of 100 bytes. */
