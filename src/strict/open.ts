@@ -211,7 +211,6 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   if (rest !== undefined) {
     member.onLeader(rest.interrupt);
     rest.requires(() => member.leader !== undefined && member.hasState && member.isCurrent);
-    rest.watches(() => machine.changes);
     rest.watches(() => member.own.raft?.configuration);
   }
   let luaAt = Number.POSITIVE_INFINITY;

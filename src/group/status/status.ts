@@ -1,5 +1,5 @@
 /** Builds the status of a Raft group as one of its members sees it. */
-import { isVoter, majority, membersOf } from "../../raft/configuration.ts";
+import { type Configuration, isVoter, majority, membersOf } from "../../raft/configuration.ts";
 import type { LogIndex, NodeId, Term } from "../../raft/position.ts";
 import type { Raft } from "../../raft/raft.ts";
 import { nodeOf } from "../membership/member-id.ts";
@@ -57,14 +57,14 @@ export function statusOf(raft: Raft, applied: LogIndex, present: readonly NodeId
     .sort((one, other) => (nodeOf(one) < nodeOf(other) ? -1 : 1));
   return {
     self: nodeOf(raft.id),
-    role: roleOf(raft.id),
+    role: roleOf(configuration, raft.id),
     term,
     applied,
     committed: log.committed,
     leader: leader === undefined ? undefined : nodeOf(leader),
     members: members.map((id) => ({
       node: nodeOf(id),
-      role: roleOf(id),
+      role: roleOf(configuration, id),
       // Raft initializes the match index to 0, but a log does not start there. See beginning.ts.
       matches: raft.matchOf(id) || undefined,
     })),
@@ -86,13 +86,14 @@ export function statusOf(raft: Raft, applied: LogIndex, present: readonly NodeId
     const before = votesAmong(outgoing);
     return before.present - before.needed < votes.present - votes.needed ? before : votes;
   }
+}
 
-  function roleOf(id: NodeId): GroupRole {
-    // Until the configuration change completes, the vote of the node's former id also counts.
-    const isAlsoFormer = outgoing.some((voter) => voter !== id && isSameNode(voter, id));
-    if (isVoter(configuration, id) && !isAlsoFormer) return "votes";
-    return voters.some((voter) => isSameNode(voter, id)) ? "returns" : "learns";
-  }
+export function roleOf(configuration: Configuration, id: NodeId): GroupRole {
+  const { voters, outgoing } = configuration;
+  // Until the configuration change completes, the vote of the node's former id also counts.
+  const isAlsoFormer = outgoing.some((voter) => voter !== id && isSameNode(voter, id));
+  if (isVoter(configuration, id) && !isAlsoFormer) return "votes";
+  return voters.some((voter) => isSameNode(voter, id)) ? "returns" : "learns";
 }
 
 const isSameNode = (one: NodeId, other: NodeId): boolean => nodeOf(one) === nodeOf(other);

@@ -7,7 +7,6 @@ import type { Runtime, Timer } from "../../base/runtime.ts";
 import { afterTurn } from "./after-turn.ts";
 import { applicationTime, fakeNow, timerOf } from "./fake-timers.ts";
 import { processBuffers } from "./process-buffers.ts";
-import { processWide } from "./process-wide.ts";
 import * as real from "./real-time.ts";
 import { loadClientCodec } from "./wasm/client-codec.ts";
 
@@ -39,15 +38,19 @@ export const nodeRuntime: Runtime = {
     const youngBytes = Math.min(heap.heap_size_limit * MAX_YOUNG_SHARE, MAX_YOUNG_BYTES);
     return { usedBytes: heap.used_heap_size, limitBytes: heap.heap_size_limit - youngBytes };
   },
-  crc32: (bytes, previous = 0) => processWide("crc32", loadCrc32)(bytes, previous),
+  crc32: crc32OnFirstUse(),
   buffers: processBuffers(),
   // The project's tests define this before they load the package.
   invariant: Reflect.get(globalThis, Symbol.for("ringlet.invariant")),
 };
 
-/** Early versions of Deno and Bun have no zlib.crc32(). */
-function loadCrc32(): Crc32 {
-  return process.getBuiltinModule?.("node:zlib").crc32 ?? loadClientCodec().crc32;
+function crc32OnFirstUse(): Crc32 {
+  let loaded: Crc32 | undefined;
+  return (bytes, previous = 0) => {
+    // Early versions of Deno and Bun have no zlib.crc32().
+    loaded ??= process.getBuiltinModule?.("node:zlib").crc32 ?? loadClientCodec().crc32;
+    return loaded(bytes, previous);
+  };
 }
 
 function every(periodMs: number, task: () => void): Timer {
