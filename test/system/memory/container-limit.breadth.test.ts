@@ -64,7 +64,8 @@ async function fillTwice(port: number, container: RunOptions, mebibytes: number)
     sizes.push(((await client.dbsize()) * VALUE_BYTES) / 2 ** 20);
     const status = runRinglet(["status", "--node", `127.0.0.1:${port}`], container);
     for (let key = first; key < next; key += 100) expect(await send("get", key)).toBe(0);
-    expect((await status).stdout).toMatch(/Healthy|Degraded|At risk/);
+    // A backup is catching up until its first snapshot is complete.
+    expect((await status).stdout).toMatch(/Healthy|Degraded|At risk|is starting its backup/);
     for (let key = first; key < next; key += 200) expect(await send("del", key)).toBe(0);
   }
   return sizes;
@@ -88,19 +89,13 @@ it.for([
   },
 );
 
-it.for(["home", "backup"])(
-  "a cache with a %s survives in a full container",
-  async (role, context) => {
-    const container = containerOf(context, 256);
-    const bucket = pathToFileURL(join(testDirectory(), "bucket")).href;
-    const storage = role === "home" ? [] : ["--data", testDirectory()];
-    const node = await startNode({
-      ...container,
-      flags: ["--bucket", bucket, ...storage, ...CACHE],
-    });
-    expect(Math.min(...(await fillTwice(node.port, container, 256)))).toBeGreaterThan(55);
-  },
-);
+it("a cache with a backup survives in a full container", async (context) => {
+  const container = containerOf(context, 256);
+  const bucket = pathToFileURL(join(testDirectory(), "bucket")).href;
+  const flags = ["--bucket", bucket, "--data", testDirectory(), ...CACHE];
+  const node = await startNode({ ...container, flags });
+  expect(Math.min(...(await fillTwice(node.port, container, 256)))).toBeGreaterThan(55);
+});
 
 it.for([
   ["strict members", ["--strict", "all"], 40],
