@@ -12,6 +12,7 @@ import {
   chmodSync,
   closeSync,
   constants,
+  existsSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -55,7 +56,9 @@ interface LockSocket {
 }
 
 const NO_SOCKET: LockSocket = { path: undefined, release: () => {} };
-const isDeleted = ({ path }: LockSocket): boolean => path !== undefined && !isPresent(path);
+/** Writes call this every few ms. existsSync() costs a fraction of a stat, but hides the reason for a failure. */
+const isDeleted = ({ path }: LockSocket): boolean =>
+  path !== undefined && !existsSync(path) && !isPresent(path);
 
 export const LOCK_NAME = /^\.lock-[0-9a-f]{7}$/;
 /** The subdirectory that the supervisor of `--members` locks. Each member locks its own. */
