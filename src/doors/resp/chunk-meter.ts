@@ -33,6 +33,7 @@ export class ChunkMeter {
 
   constructor(host: MeterHost) {
     this.#host = host;
+    host.timings.onReset(() => this.#sampler.reset());
   }
 
   tick(): void {

@@ -3,18 +3,39 @@
 
 /** The number of groups. Commands whose names hash to the same group share its samples. */
 const GROUPS = 256;
-/** In each tick, every chunk of a group is examined until this many commands have been counted. */
+/** Every chunk of a group is examined until this many commands have been counted. */
 const EXACT_COMMANDS = 32;
+/** The counts start again after a tick with at most this many chunks. */
+const FEW_CHUNKS = 32;
 /** The sampling period then grows up to this value. A prime avoids the periods of workloads. */
 const MAX_PERIOD = 251;
+/** Each further command lengthens the period by this many chunks. */
+const PERIOD_STEP = 4;
+const MAX_BEYOND = /* @__PURE__ */ Math.ceil(MAX_PERIOD / PERIOD_STEP);
 
 export class ChunkSampler {
-  /** For each group: the commands examined in this tick, and the chunks since the last sample. */
+  /** For each group: the commands that were examined recently, and the chunks since the last sample. */
   readonly #examined = new Uint32Array(GROUPS);
   readonly #skipped = new Uint32Array(GROUPS);
   #group = 0;
+  #chunks = 0;
 
+  /** Under load, halves the sampling periods. Starting again would examine most of a slow stream. */
   tick(): void {
+    const examined = this.#examined;
+    const isLoaded = this.#chunks > FEW_CHUNKS;
+    this.#chunks = 0;
+    if (!isLoaded) {
+      this.reset();
+      return;
+    }
+    for (let group = 0; group < GROUPS; group++) {
+      const beyond = examined[group]! - EXACT_COMMANDS;
+      if (beyond > 0) examined[group] = EXACT_COMMANDS + (Math.min(beyond, MAX_BEYOND) >> 1);
+    }
+  }
+
+  reset(): void {
     this.#examined.fill(0);
     this.#skipped.fill(0);
   }
@@ -24,7 +45,8 @@ export class ChunkSampler {
     const group = input.length > 10 ? groupOf(input) : 0;
     const beyond = this.#examined[group]! - EXACT_COMMANDS;
     const chunks = ++this.#skipped[group]!;
-    if (chunks < Math.min(4 * beyond + 1, MAX_PERIOD)) return 0;
+    this.#chunks++;
+    if (chunks <= PERIOD_STEP * beyond && chunks < MAX_PERIOD) return 0;
     this.#skipped[group] = 0;
     this.#group = group;
     return chunks;

@@ -77,6 +77,7 @@ export class CommandTimings implements ScriptLogs {
   slowRunMs = Number.POSITIVE_INFINITY;
   readonly #parts: TimingsParts;
   readonly #openRuns: OpenRun[] = [];
+  readonly #onReset: (() => void)[] = [];
   /** The histogram of all commands. CONFIG RESETSTAT does not reset it. */
   readonly #cells = new Float64Array(LATENCY_BOUNDS_SECONDS.length + 1);
   #isTracking = true;
@@ -265,5 +266,11 @@ export class CommandTimings implements ScriptLogs {
   /** Implements CONFIG RESETSTAT. The logs and the latency events have their own RESET. */
   resetStatistics(): void {
     for (const durations of this.byCommand.values()) durations.reset();
+    for (const listener of this.#onReset) listener();
+  }
+
+  /** Calls `listener` after each resetStatistics(). */
+  onReset(listener: () => void): void {
+    this.#onReset.push(listener);
   }
 }

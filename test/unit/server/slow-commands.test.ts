@@ -1,11 +1,12 @@
 // Tests the command logs and the latency statistics of a node with a manual clock.
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { ChunkMeasurement } from "../../../src/doors/resp/chunk-measurement.ts";
 import { ChunkRequests } from "../../../src/doors/resp/chunk-requests.ts";
 import { type Grant, readGrant } from "../../../src/engine/permissions/grant.ts";
+import { TICK_MS } from "../../../src/node-lifecycle/tick-timer.ts";
 import type { ClientHandle } from "../../../src/server/clients.ts";
 import { CommandLog } from "../../../src/server/latency/command-log.ts";
 import { encodeRequest } from "../store/harness.ts";
@@ -262,6 +263,46 @@ describe("the latency statistics", () => {
     expect(info).toMatch(/cmdstat_get:calls=5000,usec=\d+,usec_per_call=1(19|2[0-5])\./);
     expect(info).toContain("cmdstat_incr:calls=1,usec=125,");
     expect(info).toContain("latency_percentiles_usec_get:p50=128.000,p99=128.000,p99.9=128.000");
+  });
+
+  /** Sends 100 GET commands of 125 µs in each of 20 ticks, and counts the samples of the last ten. */
+  async function afterSteadyLoad() {
+    const started = start();
+    const { node, client, admin, slowly } = started;
+    const count = vi.spyOn(node.served.dispatcher.timings, "count");
+    for (let tick = 0; tick < 20; tick++) {
+      if (tick === 10) count.mockClear();
+      slowly(0.125, () => {
+        for (let i = 0; i < 100; i++) client.run("GET", "a");
+      });
+      await node.runtime.advance(TICK_MS);
+    }
+    const samples = count.mock.calls.length;
+    const usec = () =>
+      Number(/get:calls=\d+,usec=(\d+)/.exec(admin.raw("INFO", "commandstats"))![1]);
+    return { ...started, samples, usec };
+  }
+
+  it("examine few chunks of a steady load, and still estimate its time", async () => {
+    const { samples, usec } = await afterSteadyLoad();
+    expect(samples).toBeLessThan(60);
+    expect(usec() / 125).toBeGreaterThan(1950);
+    expect(usec() / 125).toBeLessThanOrEqual(2000);
+  });
+
+  it("measure each command again after the load has ended", async () => {
+    const { node, client, slowly, usec } = await afterSteadyLoad();
+    await node.runtime.advance(10 * TICK_MS);
+    const before = usec();
+    slowly(0.125, () => client.run("GET", "a"));
+    expect(usec() - before).toBe(125);
+  });
+
+  it("measure each command again after CONFIG RESETSTAT", async () => {
+    const { client, admin, slowly, usec } = await afterSteadyLoad();
+    admin.run("CONFIG", "RESETSTAT");
+    slowly(0.125, () => client.run("GET", "a"));
+    expect(usec()).toBe(125);
   });
 
   it("have percentiles and histograms until CONFIG RESETSTAT", () => {
