@@ -58,6 +58,7 @@ export { contextClose, contextOpen, inputReserve } from "./kernel/context";
 export { followStamp, holdStamp, observeStamp, setAccessTime, setCountsFrequency, setLoading, setNodeIndex, setNow } from "./kernel/clock";
 export { callsBelow, callsOf, failedOf, rejectedOf } from "./kernel/calls";
 export { feed, resume, scan } from "./kernel/feed";
+export { skipUnexpiring } from "./kernel/read-expiry";
 export { rulesAddress } from "./kernel/rules";
 export { setOmitsElements } from "./kernel/disk/elements";
 export { changesBegin, changesEnd, changesFilled, changesForget, changesFrames, changesGather, changesLeftOut, changesLost, changesRoom, changesSeal, changesTaken, changesWait } from "./kernel/disk/changes";

@@ -58,6 +58,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "undo.ts",
     "lone-undo.ts",
     "host.ts",
+    "read-expiry.ts",
     "run.ts",
     "feed.ts",
     "handed.ts",

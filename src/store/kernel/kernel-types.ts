@@ -53,6 +53,14 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
    * ceiling.
    */
   tableDeepen(database: number, hash: number): number;
+  /** See assembly/kernel/read-expiry.ts. */
+  skipUnexpiring(
+    database: number,
+    start: number,
+    end: number,
+    hasManyKeys: number,
+    time: number,
+  ): number;
   /** See assembly/kernel/handed.ts. */
   handedCommand(context: number): number;
   runHanded(context: number): number;

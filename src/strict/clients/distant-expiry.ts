@@ -2,10 +2,10 @@
  * Finds reads that do not need the current time although their database has keys with an expiry.
  * Only an entry of the Raft log advances the time, which costs far more than looking up a few keys.
  */
+import { latin1 } from "../../base/latin1.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import type { Proposal } from "../log/entry.ts";
 import type { StrictMachine } from "../machine/machine.ts";
-import { EncodedRequest } from "./encoded-request.ts";
 
 /** Commands whose reply depends only on the value at their first argument. */
 const READS_ONE_KEY: ReadonlySet<string> = new Set(
@@ -17,10 +17,10 @@ const READS_ONE_KEY: ReadonlySet<string> = new Set(
 /** Commands whose reply depends only on the values at all their arguments. */
 const READS_ALL_KEYS: ReadonlySet<string> = new Set("mget exists sinter sunion sdiff".split(" "));
 /** Checking more requests than this between two entries would cost more than another entry. */
-const MAX_CHECKED_BYTES = 16 * 1024;
+const MAX_CHECKED_BYTES = 64 * 1024;
 /** Covers the age of the newest entry when a follower receives it, and the slew of the log's time. */
 const MARGIN_MS = 2000;
-const STAR = 42;
+const [STAR, CR, LF] = [42, 13, 10];
 
 export class DistantExpiry {
   readonly #machine: StrictMachine;
@@ -55,24 +55,28 @@ export class DistantExpiry {
 /** Returns true if no expiry up to `time` can change the replies to a read. Throws OutOfMemory. */
 function isUnchangedUntil(time: number, store: EmbeddedStore, read: Proposal): boolean {
   const { bytes, database } = read;
-  const table = store.databases[database]!;
-  const hasFieldExpiry = table.withFieldsSize !== 0;
-  const { pointer } = store.place(bytes);
-  for (let at = 0; at < bytes.length; ) {
+  const { pointer, length } = store.place(bytes);
+  for (let at = 0; at < length; ) {
     // Inline commands are not parsed.
     if (bytes[at] !== STAR) return false;
-    const request = new EncodedRequest(bytes, at);
-    const { name, length, end } = request;
-    const hasOneKey = length > 1 && READS_ONE_KEY.has(name);
-    if (!hasOneKey && !READS_ALL_KEYS.has(name)) return false;
-    for (let index = hasOneKey ? 1 : length - 1; index > 0; index--) {
-      const entry = table.peek(request.keyAt(index, pointer));
-      if (entry === 0) continue;
-      const expiry = table.expiry(entry);
-      if (expiry !== 0 && expiry <= time) return false;
-      if (hasFieldExpiry && table.type(entry) === "hash") return false;
-    }
-    at = end;
+    const name = nameAt(bytes, at);
+    const hasManyKeys = READS_ALL_KEYS.has(name);
+    if (!hasManyKeys && !READS_ONE_KEY.has(name)) return false;
+    const end = store.types.skipUnexpiring(
+      database,
+      pointer + at,
+      pointer + length,
+      Number(hasManyKeys),
+      time,
+    );
+    if (end === 0) return false;
+    at = (end >>> 0) - pointer;
   }
   return true;
+}
+
+/** Returns the lower-case name of the request at `at`, which is a valid array of bulk strings. */
+function nameAt(bytes: Uint8Array, at: number): string {
+  const start = bytes.indexOf(LF, bytes.indexOf(LF, at) + 1) + 1;
+  return latin1(bytes, start, bytes.indexOf(CR, start) - start).toLowerCase();
 }

@@ -2,7 +2,6 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { requestWords } from "../../codec/resp-lengths.ts";
-import type { Key } from "../../store/database.ts";
 import { type KeyFinder, keyIndexes } from "../../store/key-indexes.ts";
 
 const [CR, ZERO] = [13, 48];
@@ -28,16 +27,6 @@ export class EncodedRequest {
       this.#spans.push(this.end, size);
       this.end += size + 2;
     }
-  }
-
-  /** The command name in lower case. */
-  get name(): string {
-    return latin1(this.#input, this.#spans[0]!, this.#spans[1]!).toLowerCase();
-  }
-
-  /** Returns an argument as a key. `address` is that of a copy of the input in the kernel's memory. */
-  keyAt(index: number, address: number): Key {
-    return { pointer: address + this.#spans[2 * index]!, length: this.#spans[2 * index + 1]! };
   }
 
   keysOf(command: KeyFinder): string[] {

@@ -15,7 +15,7 @@ const pipelineOf = (lines: string) => ({
 describe("a read at an earlier time", () => {
   const member = new Member().begin().switchTo(LATEST_LOG_VERSION);
   member.run("SET plain v", "SET late v EX 100", "SET soon v PX 500", "SET near v PX 3000");
-  member.run("HSET hash f v", "HPEXPIRE hash 500 FIELDS 1 f");
+  member.run("HSET hash f v", "HPEXPIRE hash 500 FIELDS 1 f", "HSET lasting f v");
 
   it.each([
     ["GET plain; get late; ZSCORE missing soon", 100, true],
@@ -26,6 +26,12 @@ describe("a read at an earlier time", () => {
     ["GET plain; GET soon", 100, false],
     ["MGET plain soon late", 100, false],
     ["EXISTS hash", 100, false],
+    ["HGET lasting f", 100, true],
+    ["GET plain; GET late; MGET plain soon", 100, false],
+    ["HGET lasting soon; MGET plain soon", 100, false],
+    ["GET plain; TTL plain", 100, false],
+    ["GET plain; GETEX plain", 100, false],
+    [`MGET ${"plain ".repeat(300)}soon`, 100, false],
     ["PTTL late", 100, false],
     ["DBSIZE", 100, false],
     ["GET", 100, false],
@@ -40,7 +46,7 @@ describe("a read at an earlier time", () => {
 
   it("is checked for a limited amount of input per entry", () => {
     const expiry = new DistantExpiry(member.machine);
-    const covers = () => expiry.covers(proposalOf(`GET ${"k".repeat(10_000)}`), 100);
+    const covers = () => expiry.covers(proposalOf(`GET ${"k".repeat(40_000)}`), 100);
     expect([covers(), covers()]).toEqual([true, false]);
     member.run("SET plain w");
     expect(covers()).toBe(true);
