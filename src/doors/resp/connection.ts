@@ -289,6 +289,7 @@ export class RespConnection
 
   protected forget(): void {
     this.#meter.closed(this.isWaiting);
+    if (this.isWaiting) this.#door.replySizes.waitingClients--;
     this.#pending.take();
     this.session.watched.clear();
     const { rest } = this.output;
@@ -824,8 +825,14 @@ export class RespConnection
     return false;
   }
 
+  #setWaiting(isWaiting: boolean): void {
+    if (isWaiting === this.isWaiting) return;
+    this.isWaiting = isWaiting;
+    if (!this.isClosed) this.#door.replySizes.waitingClients += isWaiting ? 1 : -1;
+  }
+
   #waitFor(later: LaterReply): void {
-    this.isWaiting = true;
+    this.#setWaiting(true);
     later
       .catch((error: unknown): LateWrite => {
         if (this.output.rest !== undefined || this.#awaitsSeveral) throw error;
@@ -836,7 +843,7 @@ export class RespConnection
   }
 
   awaitAnswer(): void {
-    this.isWaiting = true;
+    this.#setWaiting(true);
   }
 
   answerInPart(part: LaterReply, next?: () => void): void {
@@ -851,7 +858,7 @@ export class RespConnection
       this.#waitFor(Promise.resolve(lateBytes(copy, pool)));
       return;
     }
-    this.isWaiting = false;
+    this.#setWaiting(false);
     if (this.isClosed) {
       this.#deferred?.pass(replies);
       return;
@@ -897,7 +904,7 @@ export class RespConnection
   }
 
   #replyLate(write: LateWrite): void {
-    this.isWaiting = false;
+    this.#setWaiting(false);
     if (this.isClosed && this.#deferred !== undefined) this.#drain(write);
     else if (this.closing) write.rest?.abandon();
     if (this.isClosed) return;

@@ -41,12 +41,16 @@ const MAX_RELAYED_BYTES = 256;
  * one in this many chunks even if nothing is unread, which notices a large value early enough.
  * A member that forwards reads examines every chunk. Replies from another member arrive in order, so
  * each unnoticed read of a large value would delay the small replies after it.
+ * In a strict database, each connection awaits one reply at most. So no sample is needed while fewer
+ * connections than this are waiting.
  */
 const SAMPLE_STRIDE = 4;
 /** Further equal probes wait for the reply to one of these. In a proxy, writes are probes too. */
 const MAX_PROBES = { member: 1, proxy: 4 } as const;
 
 export class ReplySizes {
+  /** The number of connections that await a reply. The connections maintain it. */
+  waitingClients = 0;
   readonly #node: Dispatcher;
   readonly #memory: ClientMemory;
   readonly #remembered = new Map<RequestKey, number>();
@@ -70,7 +74,7 @@ export class ReplySizes {
     total: number,
   ): Forecast | undefined {
     const node = this.#node;
-    if (this.#isCalm && !this.#samples()) return undefined;
+    if (this.#isCalm && !this.#samples(session)) return undefined;
     if (!session.authenticated || node.backend !== undefined) return undefined;
     const input = joined(total <= MAX_INPUT_BYTES ? parts : splitParts(parts, MAX_INPUT_BYTES)[0]);
     const requests = new RequestWalker(input);
@@ -98,9 +102,11 @@ export class ReplySizes {
   }
 
   /** Decides whether to examine the next chunk of input while #isCalm is true. */
-  #samples(): boolean {
+  #samples(session: ClientState): boolean {
     const ring = this.#node.ring?.ring;
     if (ring === undefined) return false;
+    const isLight = this.waitingClients < SAMPLE_STRIDE && this.#node.forwarding === undefined;
+    if (isLight && session.isPlainAndStrict) return false;
     const { sets } = ring;
     if (this.#placement?.sets !== sets) {
       const forwards = sets.some(({ local }) => !local.includes(ring.topology.self));
