@@ -29,6 +29,11 @@ export interface Runtime {
    */
   endOfTurn(task: () => void): void;
   /**
+   * Returns true if so little input arrives that waiting for the end of the turn would combine no
+   * work. Call it once for a chunk of input, in place of endOfTurn(), because the calls measure the load.
+   */
+  readonly isLoadLight?: (() => boolean) | undefined;
+  /**
    * Calls `task` after all input received so far has been handled. If omitted, after(0) is used.
    */
   nextTurn?(task: () => void): void;

@@ -124,6 +124,8 @@ export interface FeedClient {
    * value, or the command that the host is about to run, if either is known.
    */
   mustWait?(next?: number | Arguments): boolean;
+  /** Called when all input has run, before the last send(). It may call the kernel. */
+  beforeReplies?(): void;
   /** Sends reply bytes. The bytes are valid only during the call. */
   send(bytes: Uint8Array): void;
 }
@@ -292,6 +294,7 @@ export class KernelDriver {
           outcome.broken = true;
           return this.#finish(client, input);
         default:
+          if (this.#field(CONTEXT.outLength) !== 0) client.beforeReplies?.();
           return this.#finish(client, input);
       }
       this.#loadRules(client);

@@ -56,6 +56,7 @@ export class SimProcess implements Runtime {
   readonly #startedMs: number;
   readonly #onKill: (() => void)[] = [];
   #turn: (() => void)[] = [];
+  #wasLoadLight = false;
   #alive = true;
   #paused = false;
   #held: HeldEvent[] = [];
@@ -124,6 +125,12 @@ export class SimProcess implements Runtime {
     if (this.#turn.length > 1) return;
     this.#world.schedule(this.#turns.between(0, this.turnMs), "end of turn", this.#endTurn, this);
   }
+
+  /** Alternates, so that simulations cover both ways to store changes. */
+  readonly isLoadLight = (): boolean => {
+    this.#wasLoadLight = !this.#wasLoadLight;
+    return this.#wasLoadLight;
+  };
 
   /** Holds all events of this process until resume(), like SIGSTOP. */
   pause(): void {

@@ -59,6 +59,11 @@ export interface ByteStream {
    * back its output closes if that data cannot be stored.
    */
   expectWrite?(): void;
+  /**
+   * Announces the last replies to a chunk of input, when no command is running. A stream that holds
+   * back its output may store the changes now, which can grow the kernel's memory.
+   */
+  beforeReplies?(): void;
   /** Stops reading until resume(). Data that has already arrived may still be delivered. */
   pause(): void;
   resume(): void;

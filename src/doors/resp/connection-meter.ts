@@ -12,6 +12,8 @@ export class ConnectionMeter {
   /** The chunk that is being fed, and the session's `hostMs` before it. */
   #running: ChunkMeasurement | undefined;
   #hostMs = 0;
+  /** True once the time of that chunk's commands has been taken. */
+  #hasRunAll = false;
   /** The oldest chunk whose replies are waiting for a quorum. */
   #gated: ChunkMeasurement | undefined;
 
@@ -24,6 +26,7 @@ export class ConnectionMeter {
   beforeFeed(parts: readonly Uint8Array[], total: number, isGated: boolean): void {
     if (this.#gated !== undefined) this.#gated.sharesReplies = true;
     this.#hostMs = this.#session.hostMs;
+    this.#hasRunAll = false;
     this.#running = this.#meter.begin(this.#session, parts, total);
     this.#running.sharesReplies = isGated;
   }
@@ -36,9 +39,18 @@ export class ConnectionMeter {
     chunk.hostReplyBytes += replyBytes;
   }
 
+  /** Called after the last command, so that storing the changes does not count as command time. */
+  ranAll(): void {
+    this.#running?.replied(0);
+    this.#hasRunAll = true;
+  }
+
   /** Called before a write, so that the last system call does not count as command time. */
   sending(bytes: number): void {
-    this.#running?.replied(bytes);
+    const chunk = this.#running;
+    if (chunk === undefined) return;
+    if (this.#hasRunAll) chunk.replyBytes += bytes;
+    else chunk.replied(bytes);
   }
 
   feedFailed(): void {

@@ -499,6 +499,11 @@ export class RespConnection
     return pipeline;
   }
 
+  beforeReplies(): void {
+    this.#meter.ranAll();
+    this.stream.beforeReplies?.();
+  }
+
   send(bytes: Uint8Array): void {
     const isGated = this.#isGated();
     this.#meter.sending(isGated ? 0 : bytes.length);

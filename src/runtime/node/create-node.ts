@@ -36,7 +36,7 @@ import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
 import { logLoadedKeys } from "./loaded-keys.ts";
 import { withClientAddress } from "./net/client-address.ts";
 import { checkTlsPort, listenAt, listenOnPorts } from "./net/client-ports.ts";
-import { endOfTurn } from "./net/end-of-turn.ts";
+import { turnEnds } from "./net/end-of-turn.ts";
 import { dialPrograms } from "./net/tcp-transport.ts";
 import type { Node } from "./node-api.ts";
 import {
@@ -199,7 +199,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   const proxy = backend && (await import("./proxy-mode.ts")).proxyParts(backend, await loadCodec());
   const groups = async () => (await import("./cluster/groups.ts")).groupsWith(memberTickets);
   const parts: NodeParts = {
-    runtime: { ...(given.runtime ?? nodeRuntime), endOfTurn: endOfTurn() },
+    runtime: { ...(given.runtime ?? nodeRuntime), ...turnEnds() },
     kernel:
       member === undefined && proxy === undefined
         ? loadTypes()

@@ -107,6 +107,10 @@ export class ChangeFeed {
     if (!this.#isCollecting) this.#store.kernel.changesEnd();
   }
 
+  get hasListeners(): boolean {
+    return this.#listeners.length !== 0;
+  }
+
   get #isCollecting(): boolean {
     return this.#isKept || this.#listeners.length !== 0;
   }

@@ -11,6 +11,8 @@ export interface Settling {
   readonly buffers?: BufferPool | undefined;
   /** Writes the pending changes. Returns false if they could not be written. */
   flush(): boolean;
+  /** Writes the pending changes if that settles them, and waiting would not save a write. */
+  flushEarly?(): void;
   /**
    * Calls `task` once, asynchronously, when all changes so far are settled. Returns a round number.
    * `task` receives that number or a higher one, and round numbers never decrease. Its `isKept`
@@ -60,7 +62,7 @@ export class HeldStream extends ForwardingStream {
   }
 
   override write(bytes: Uint8Array): void {
-    if (this.#isClear) {
+    if (this.#heldBytes === 0 && this.#settling.isSettled) {
       this.inner.write(bytes);
       return;
     }
@@ -74,7 +76,7 @@ export class HeldStream extends ForwardingStream {
     // The write that started the flush also sends the bytes of the listeners.
     if (this.#isFlushing) return;
     if (this.#isAtOnce) this.#flush();
-    if (this.#isAtOnce && isFirst && this.#isSettled) {
+    if (this.#isAtOnce && isFirst && this.#settling.isSettled) {
       this.#send(this.#held.splice(0));
       return;
     }
@@ -88,15 +90,6 @@ export class HeldStream extends ForwardingStream {
     return length < MIN_POOLED_BYTES ? undefined : this.#settling.buffers;
   }
 
-  /** True if output need not wait, neither for the disk nor for earlier output. */
-  get #isClear(): boolean {
-    return this.#heldBytes === 0 && this.#isSettled;
-  }
-
-  get #isSettled(): boolean {
-    return this.#settling.isSettled;
-  }
-
   #flush(): void {
     this.#isFlushing = true;
     try {
@@ -106,8 +99,12 @@ export class HeldStream extends ForwardingStream {
     }
   }
 
+  beforeReplies(): void {
+    if (!this.#isAtOnce) this.#settling.flushEarly?.();
+  }
+
   expectWrite(): void {
-    if (!this.#isSettled) this.#settling.whenSettled(this.#letGo);
+    if (!this.#settling.isSettled) this.#settling.whenSettled(this.#letGo);
   }
 
   writeUnheld(bytes: Uint8Array): void {

@@ -169,6 +169,7 @@ export class TrapGuard {
         after: (delayMs, task) => application.after(delayMs, contained(task)),
         every: (periodMs, task) => application.every(periodMs, contained(task)),
       },
+      isLoadLight: runtime.isLoadLight,
       holdProcess: runtime.holdProcess,
       heap: () => runtime.heap?.(),
       crc32: runtime.crc32,

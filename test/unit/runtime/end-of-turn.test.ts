@@ -2,7 +2,7 @@
 // immediately under low load.
 
 import { describe, expect, it } from "vitest";
-import { endOfTurn } from "../../../src/runtime/node/net/end-of-turn.ts";
+import { turnEnds } from "../../../src/runtime/node/net/end-of-turn.ts";
 
 /**
  * One turn of the event loop in which `chunks` come one after the other, each of which asks for the
@@ -38,13 +38,13 @@ async function turns(atEnd: (task: () => void) => void, count: number, chunks: n
 
 describe("endOfTurn() on Node.js", () => {
   it("runs tasks immediately if only one or two chunks arrive per turn", async () => {
-    const atEnd = endOfTurn();
+    const atEnd = turnEnds().endOfTurn;
     expect(new Set(await turns(atEnd, 200, 1))).toEqual(new Set([1]));
     expect(new Set(await turns(atEnd, 200, 2))).toEqual(new Set([2]));
   });
 
   it("defers tasks to the end of the turn under load, except in occasional sampling turns", async () => {
-    const run = await turns(endOfTurn(), 500, 5);
+    const run = await turns(turnEnds().endOfTurn, 500, 5);
     const prompt = run.slice(16).filter((ends) => ends > 0);
     expect(prompt.length).toBeGreaterThan(0);
     expect(prompt.length).toBeLessThan(10);
@@ -52,15 +52,25 @@ describe("endOfTurn() on Node.js", () => {
   });
 
   it("runs tasks immediately again when the load drops", async () => {
-    const atEnd = endOfTurn();
+    const atEnd = turnEnds().endOfTurn;
     await turns(atEnd, 100, 5);
     const run = await turns(atEnd, 200, 1);
     expect(run[0]).toBe(0);
     expect(new Set(run.slice(100))).toEqual(new Set([1]));
   });
 
+  it("notices load from callers that only ask whether it is light", async () => {
+    const { isLoadLight } = turnEnds();
+    const ask = async (chunks: number) => {
+      await new Promise((resolve) => setImmediate(resolve));
+      return Array.from({ length: chunks }, isLoadLight);
+    };
+    for (let i = 0; i < 40; i++) expect(await ask(2)).toEqual([true, true]);
+    expect((await ask(40)).at(-1)).toBe(false);
+  });
+
   it("runs every task once, and never synchronously", async () => {
-    const atEnd = endOfTurn();
+    const atEnd = turnEnds().endOfTurn;
     const ran: number[] = [];
     let isCalling = false;
     for (let i = 0; i < 1000; i++) {

@@ -2,6 +2,7 @@
  * Decides when to flush output: at the end of the event loop turn under load, or immediately when
  * traffic is light.
  */
+import type { Runtime } from "../../../base/runtime.ts";
 import { afterTurn } from "../after-turn.ts";
 
 /** The maximum number of input chunks per turn for which output is flushed immediately. */
@@ -14,12 +15,12 @@ const LOOK_AFTER_CHUNKS = 16;
 const LOOK_AFTER_TURNS = 64;
 
 /**
- * Returns an implementation of Runtime.endOfTurn() for one node. If many chunks arrive in a turn,
+ * Implements Runtime.endOfTurn() and isLoadLight() for one node. If many chunks arrive in a turn,
  * tasks wait for the end of the turn, so that each peer gets a single write. If only one or two
  * arrive, waiting just adds latency (about 10% for a forwarded request with two clients), so tasks
  * run as soon as their chunk has been handled. A turn is sampled periodically to choose the mode.
  */
-export function endOfTurn(): (task: () => void) => void {
+export function turnEnds(): Required<Pick<Runtime, "endOfTurn" | "isLoadLight">> {
   let isGathering = false;
   let isLooking = false;
   let untilLook = LOOK_AFTER_CHUNKS;
@@ -29,29 +30,33 @@ export function endOfTurn(): (task: () => void) => void {
     isLooking = false;
   };
 
-  return (task) => {
-    if (isGathering) {
-      afterTurn(task);
-      if (--untilLook > 0) return;
-      isGathering = false;
-      untilLook = 1;
-      return;
-    }
+  /** Counts a chunk, and returns true if output may be flushed immediately. */
+  const isLoadLight = (): boolean => {
+    if (isGathering) return false;
     if (isLooking) {
-      if (++chunks > FEW_CHUNKS) {
-        isGathering = true;
-        untilLook = LOOK_AFTER_TURNS;
-        afterTurn(task);
-        return;
-      }
+      isGathering = ++chunks > FEW_CHUNKS;
+      if (isGathering) untilLook = LOOK_AFTER_TURNS;
     } else if (--untilLook === 0) {
       isLooking = true;
       chunks = 1;
       untilLook = LOOK_AFTER_CHUNKS;
       afterTurn(lookEnded);
     }
-    // Avoid queueMicrotask(). Node.js creates an async resource for each call, which costs as much
-    // as reading a message.
-    settled.then(task);
+    return !isGathering;
   };
+
+  const endOfTurn = (task: () => void): void => {
+    if (isLoadLight()) {
+      // Avoid queueMicrotask(). Node.js creates an async resource for each call, which costs as much
+      // as reading a message.
+      settled.then(task);
+      return;
+    }
+    afterTurn(task);
+    if (--untilLook > 0) return;
+    isGathering = false;
+    untilLook = 1;
+  };
+
+  return { endOfTurn, isLoadLight };
 }

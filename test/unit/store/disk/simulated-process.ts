@@ -15,6 +15,7 @@ import { openKernel } from "../store-under-test.ts";
 export interface ProcessOptions {
   readonly disk: SimDisk;
   readonly settings?: Partial<SettingValues>;
+  readonly isLoadLight?: () => boolean;
   /** Returns replacements for exports of the kernel. */
   readonly patch?: ((kernel: KernelExports) => Partial<KernelExports>) | undefined;
 }
@@ -35,11 +36,11 @@ export class SimulatedProcess {
   client!: TestClient;
   isAlive = true;
 
-  private constructor({ disk, settings, patch }: ProcessOptions) {
+  private constructor({ disk, settings, patch, isLoadLight }: ProcessOptions) {
     const kernel = openKernel("types");
     const note = (message: string) => void this.logged.push(message);
     this.node = new RingletNode({
-      runtime: this.runtime,
+      runtime: Object.assign(this.runtime, { isLoadLight }),
       kernel: { ...kernel, ...patch?.(kernel) },
       log: { ...SILENT, warn: note, error: note },
       settings: { fsync: "always", diskReserveBytes: 4096, ...settings },
