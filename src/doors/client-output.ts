@@ -47,6 +47,8 @@ export class ClientOutput {
   protected readonly memory: Account;
   /** True while the output that is written is a push. */
   protected isPushing = false;
+  /** True if the network had accepted all output after the last write. */
+  protected wasAllAccepted = false;
   readonly #client: object;
   /** The value of `replyBytes` when little output was last pending. */
   #readReplyBytes = 0;
@@ -138,7 +140,9 @@ export class ClientOutput {
 
   /** The account counts a smaller amount with its next tick. */
   #noteWritten(): void {
-    if (this.writtenBytes > MANY_REPLY_BYTES) this.recount();
+    const { writtenBytes } = this;
+    this.wasAllAccepted = writtenBytes === 0;
+    if (writtenBytes > MANY_REPLY_BYTES) this.recount();
     else this.#readReplyBytes = this.replyBytes;
   }
 

@@ -264,11 +264,12 @@ export class RespConnection
     const pending = this.#pending;
     this.#slice.begin();
     if (this.#deferred !== undefined) this.#deferred.laterBytes += bytes.length;
-    if (!this.waiting && this.output.isFull) this.hold(pending.bytes);
+    const pendingBytes = pending.bytes;
+    if (!this.waiting && this.output.isFull) this.hold(pendingBytes);
     if (!this.waiting && pending.isWholeWith(bytes)) {
-      const total = pending.bytes + bytes.length;
+      const total = pendingBytes + bytes.length;
       this.#single[0] = bytes;
-      if (pending.bytes === 0) this.#run(this.#single, total);
+      if (pendingBytes === 0) this.#run(this.#single, total);
       else pending.takeWith(bytes, (parts) => this.#run(parts, total));
       this.#single[0] = EMPTY;
       return;
@@ -452,11 +453,14 @@ export class RespConnection
   }
 
   /** Returns the input without the messages of its first section, if they can be deferred. */
-  #withoutMessages(parts: readonly Uint8Array[], total: number): Uint8Array[] | undefined {
-    if (!this.#finder?.isSearching || (this.#deferred ?? this.#skipped) !== undefined)
-      return undefined;
+  #withoutMessages(
+    finder: MessageFinder,
+    parts: readonly Uint8Array[],
+    total: number,
+  ): Uint8Array[] | undefined {
+    if ((this.#deferred ?? this.#skipped) !== undefined) return undefined;
     // The replies in the gate would be mistaken for those of the section.
-    const deferred = this.#isGated() ? undefined : this.#finder.find(parts, total);
+    const deferred = this.#isGated() ? undefined : finder.find(parts, total);
     if (deferred === undefined) return undefined;
     const { commands, count, bytes, laterBytes } = deferred;
     this.#deferred = deferred;
@@ -628,12 +632,14 @@ export class RespConnection
     let parts = input;
     let total = inputBytes;
     for (this.#feeds = 1; ; this.#feeds++) {
-      const shortened = this.#withoutSkips(parts);
+      const shortened = this.session.replies === "on" ? undefined : this.#withoutSkips(parts);
       if (shortened !== undefined) {
         parts = [shortened];
         total = shortened.length;
       }
-      const withoutMessages = this.#withoutMessages(parts, total);
+      const withoutMessages = this.#finder?.isSearching
+        ? this.#withoutMessages(this.#finder, parts, total)
+        : undefined;
       if (withoutMessages !== undefined) {
         parts = withoutMessages;
         total -= this.#deferred!.bytes;
@@ -728,7 +734,8 @@ export class RespConnection
     if (this.session.subscriber?.isActive && (later || this.isWaiting) && !this.#waitsOnHost) {
       this.output.awaitsScript ||= hasScript(new ChunkRequests(parts, outcome.consumed));
     }
-    if (this.#isMuted || (later === undefined && !this.isWaiting)) this.#updateMuting();
+    const mayMute = this.session.replies === "off" && later === undefined && !this.isWaiting;
+    if (this.#isMuted || mayMute) this.#updateMuting();
     if (this.endsFeed && later === undefined && outcome.consumed !== total) return outcome.consumed;
     if (outcome.consumed !== total) this.#keep(parts, total, outcome);
     if (again !== undefined) this.#pending.begin(again);

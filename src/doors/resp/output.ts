@@ -68,7 +68,7 @@ export class RespOutput<Client extends OutputClient> extends ClientOutput {
   }
 
   override get unsentBytes(): number {
-    return this.pendingBytes + this.#gatedBytes + this.#heldBytes;
+    return this.writtenBytes + this.#withheldBytes;
   }
 
   override get memoryBytes(): number {
@@ -84,7 +84,14 @@ export class RespOutput<Client extends OutputClient> extends ClientOutput {
   }
 
   override get isFull(): boolean {
-    return super.isFull && !this.#isHidden;
+    // Each chunk of input asks this, and writtenBytes passes through all layers of the stream.
+    const bytes = (this.wasAllAccepted ? 0 : this.writtenBytes) + this.#withheldBytes;
+    return bytes > this.memory.limits.outputLimitBytes && !this.#isHidden;
+  }
+
+  /** The unsent output that has not been written to the stream. */
+  get #withheldBytes(): number {
+    return (this.rest?.heldBytes ?? 0) + this.pushes.heldBytes + this.#gatedBytes + this.#heldBytes;
   }
 
   get #unwrittenBytes(): number {
