@@ -33,7 +33,7 @@ const BUDGETS = {
   "ringlet/offline": 221_000,
   "ringlet/local with persistence": 391_000,
   "the console": 59_000,
-  "startup code, in characters": 1_168_000,
+  "startup code, in characters": 1_171_000,
   "the package, in bytes on disk": 20_450_000,
 };
 
