@@ -62,7 +62,7 @@ export class HeldStream extends ForwardingStream {
   }
 
   override write(bytes: Uint8Array): void {
-    if (this.#heldBytes === 0 && this.#settling.isSettled) {
+    if (this.#heldBytes === 0 && this.#isSettled) {
       this.inner.write(bytes);
       return;
     }
@@ -76,7 +76,7 @@ export class HeldStream extends ForwardingStream {
     // The write that started the flush also sends the bytes of the listeners.
     if (this.#isFlushing) return;
     if (this.#isAtOnce) this.#flush();
-    if (this.#isAtOnce && isFirst && this.#settling.isSettled) {
+    if (this.#isAtOnce && isFirst && this.#isSettled) {
       this.#send(this.#held.splice(0));
       return;
     }
@@ -88,6 +88,10 @@ export class HeldStream extends ForwardingStream {
 
   #poolFor({ length }: Uint8Array): BufferPool | undefined {
     return length < MIN_POOLED_BYTES ? undefined : this.#settling.buffers;
+  }
+
+  get #isSettled(): boolean {
+    return this.#settling.isSettled;
   }
 
   #flush(): void {
@@ -104,7 +108,7 @@ export class HeldStream extends ForwardingStream {
   }
 
   expectWrite(): void {
-    if (!this.#settling.isSettled) this.#settling.whenSettled(this.#letGo);
+    if (!this.#isSettled) this.#settling.whenSettled(this.#letGo);
   }
 
   writeUnheld(bytes: Uint8Array): void {
