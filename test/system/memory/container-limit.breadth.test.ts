@@ -89,13 +89,19 @@ it.for([
   },
 );
 
-it("a cache with a backup survives in a full container", async (context) => {
-  const container = containerOf(context, 256);
-  const bucket = pathToFileURL(join(testDirectory(), "bucket")).href;
-  const flags = ["--bucket", bucket, "--data", testDirectory(), ...CACHE];
-  const node = await startNode({ ...container, flags });
-  expect(Math.min(...(await fillTwice(node.port, container, 256)))).toBeGreaterThan(55);
-});
+it.for(["home", "backup"])(
+  "a cache with a %s survives in a full container",
+  async (role, context) => {
+    const container = containerOf(context, 256);
+    const bucket = pathToFileURL(join(testDirectory(), "bucket")).href;
+    const storage = role === "home" ? [] : ["--data", testDirectory()];
+    const node = await startNode({
+      ...container,
+      flags: ["--bucket", bucket, ...storage, ...CACHE],
+    });
+    expect(Math.min(...(await fillTwice(node.port, container, 256)))).toBeGreaterThan(55);
+  },
+);
 
 it.for([
   ["strict members", ["--strict", "all"], 40],
