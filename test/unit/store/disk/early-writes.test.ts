@@ -1,5 +1,6 @@
 // Under light load, a standalone node stores the changes of a chunk without waiting for the end of the turn.
 import { expect, it } from "vitest";
+import { RingletError } from "../../../../src/base/errors.ts";
 import { newDisk, PersistedStore } from "./persisted.ts";
 import { SimulatedProcess } from "./simulated-process.ts";
 
@@ -33,6 +34,16 @@ it.each([
   expect([client.take(), entries()]).toEqual(["", 0]);
   await process.runtime.advance(100);
   expect([client.take(), entries()]).toEqual(["+OK\r\n+OK\r\n", 1]);
+});
+
+it("a write that the disk refuses gets no reply", async () => {
+  const { process, client, disk } = await start("everysec", true);
+  disk.onChange = (what) => {
+    throw new RingletError("DISK_FAILED", what);
+  };
+  client.send(["SET", "a", "1"]);
+  await process.runtime.advance(1);
+  expect([client.take(), client.closed]).toEqual(["", true]);
 });
 
 it("a listener of the change feed hears of a write only after its reply is queued", async () => {
