@@ -13,6 +13,8 @@ export interface Settling {
   flush(): boolean;
   /** Writes the pending changes if that settles them, and waiting would not save a write. */
   flushEarly?(): void;
+  /** Called after a stream's input has been processed. May write the pending changes. */
+  afterInput?(bytes: number): void;
   /**
    * Calls `task` once, asynchronously, when all changes so far are settled. Returns a round number.
    * `task` receives that number or a higher one, and round numbers never decrease. Its `isKept`
@@ -58,7 +60,16 @@ export class HeldStream extends ForwardingStream {
 
   override start(handler: StreamHandler): void {
     this.#handler = handler;
-    this.inner.start(handler);
+    this.inner.start({
+      received: (bytes) => {
+        const { length } = bytes;
+        handler.received(bytes);
+        this.#settling.afterInput?.(length);
+      },
+      ended: () => handler.ended(),
+      drained: () => handler.drained(),
+      closed: (error) => handler.closed(error),
+    });
   }
 
   override write(bytes: Uint8Array): void {

@@ -46,6 +46,15 @@ it("a write that the disk refuses gets no reply", async () => {
   expect([client.take(), client.closed]).toEqual(["", true]);
 });
 
+it("under load, the changes of large input are written before they pile up", async () => {
+  const { process, client, entries } = await start("always", false);
+  const value = "v".repeat(1_100_000);
+  for (let key = 0; key < 6; key++) client.send(["SET", `${key}`, value]);
+  expect([client.take(), entries()]).toEqual(["", 3]);
+  await process.runtime.advance(100);
+  expect([client.take(), entries()]).toEqual(["+OK\r\n".repeat(6), 3]);
+});
+
 it("a listener of the change feed hears of a write only after its reply is queued", async () => {
   const { process, client } = await start("everysec", true);
   let reports = 0;
