@@ -64,6 +64,8 @@ export const keysOf = (info: StandaloneReport["info"]): number =>
 /** Returns the used memory and its limit. The ceiling of a Durable Object is low enough to matter. */
 export function memoryText(info: StandaloneReport["info"]): string {
   const used = info.get("used_memory_human") ?? "";
+  const ofContainer = info.get("container_data_limit_bytes");
+  if (ofContainer !== undefined) return `${used} of ${humanBytes(Number(ofContainer))}`;
   if (info.get("maxmemory") !== "0") return `${used} of ${info.get("maxmemory_human") ?? ""}`;
   if (!isObject(info)) return used;
   return `${used} of ${humanBytes(Number(info.get("kernel_memory_ceiling_bytes")))}`;

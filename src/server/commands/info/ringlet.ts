@@ -31,6 +31,9 @@ export const ringlet: Section = {
       ["kernel_memory_ceiling_bytes", settings.get("ceilingBytes")],
       ["kernel_memory_capacity_bytes", Math.min(...capacities)],
       ["kernel_memory_full", Number(isOutOfMemory(host))],
+      ...(settings.isLimitedByContainer
+        ? [["container_data_limit_bytes", settings.memoryLimitBytes] as const]
+        : []),
       ...(isContainerFull(host) ? [["container_memory_full", 1] as const] : []),
       ...(warning === undefined ? [] : [["memory_warning", warning] as const]),
       ...diskLines(host),
