@@ -725,6 +725,7 @@ export class RespConnection
       return undefined;
     }
     const { later, stopped, again } = outcome;
+    if (outcome.consumed >= BULK_BYTES) this.#countProposed(outcome);
     if (this.#mayHaveNewState || this.#countedBytes !== 0) this.#countState();
     if (output.isForeseen) {
       if (later !== undefined || this.awaitsReply) output.awaitReply();
@@ -746,6 +747,14 @@ export class RespConnection
     const nextSlice = this.#slice.after(startMs);
     if (nextSlice !== undefined) this.#pauseUntil(nextSlice);
     return undefined;
+  }
+
+  /** Counts the commands of a feed while they wait for the Raft log. They have bypassed execute(). */
+  #countProposed({ consumed, later }: FeedOutcome): void {
+    const isWaiting = later !== undefined || this.isWaiting;
+    if (!isWaiting || this.#waitsOnHost || this.#door.dispatcher.strict === undefined) return;
+    this.#runningBytes = consumed;
+    this.#mayHaveNewState = true;
   }
 
   #feed(parts: readonly Uint8Array[], total: number): FeedOutcome {
