@@ -37,8 +37,9 @@ export interface Holder {
   setPaused(paused: boolean): void;
   /** Resumes the commands that were suspended by hold(). */
   goOn(): void;
-  /** Disconnects the client because of its own output limit, or (next method) of the budget. */
-  cutOff(): void;
+  /** Disconnects the client for its unread output. By default, its own output limit is the reason. */
+  cutOff(exceeded?: string, limit?: "budget"): void;
+  /** Disconnects the client because of the budget. */
   evict(heldBytes: number): void;
 }
 
@@ -202,6 +203,7 @@ export class ClientMemory implements ClientBudget {
     const entry = this.#entries.get(client);
     if (entry === undefined) return;
     this.#countOutput(entry);
+    if (this.#pushBytes > this.#maxPushBytes) this.resumeSoon();
     if (entry.output === 0) return;
     this.#hasSlowReaders = true;
     this.#node.wake();
@@ -242,6 +244,7 @@ export class ClientMemory implements ClientBudget {
       this.#isResuming = false;
       this.#turnBytes = 0;
       try {
+        if (this.#pushBytes > this.#maxPushBytes) this.#evictSlowSubscribers();
         if (this.#isPausing) this.#pauseLargeClients();
         this.resumeHeld();
       } catch (error) {
@@ -260,6 +263,14 @@ export class ClientMemory implements ClientBudget {
     const shareBytes = this.limits.inFlightBudgetBytes / (this.#entries.size + this.#bodies);
     const { share, minBytes, maxBytes } = LIGHT;
     return Math.min(shareBytes, maxBytes, Math.max(minBytes, shareBytes * share));
+  }
+
+  get #pushBytes(): number {
+    return this.#outputBytes + this.blocks.bytes - this.replyBytes;
+  }
+
+  get #maxPushBytes(): number {
+    return this.#node.store.containerLimit?.pushBytes ?? Number.POSITIVE_INFINITY;
   }
 
   get #needsTicks(): boolean {
@@ -356,6 +367,25 @@ export class ClientMemory implements ClientBudget {
   }
 
   /**
+   * Disconnects the clients with the most unread pushes, until the rest fit into the container. The kernel
+   * would kill the process before a client counts as stalled, so this includes clients that still read.
+   */
+  #evictSlowSubscribers(): void {
+    const maxBytes = Math.floor(this.#maxPushBytes);
+    let excessBytes = this.#pushBytes - maxBytes;
+    const slow = [];
+    for (const { client, output, replies } of this.#entries.values()) {
+      const [ownBytes, blocks] = [output - replies, client.output.backlog?.blocks ?? []];
+      if (!client.output.isOpen) excessBytes -= ownBytes;
+      else if (client.session.noEvict || isHidden(client.role)) continue;
+      else if (blocks.length > 0) slow.push({ client, ownBytes, blocks });
+    }
+    const exceeded = `the free memory of the container for the messages of all clients: ${maxBytes}`;
+    for (const [{ client }] of largestFirst(slow, excessBytes, 0))
+      client.cutOff(exceeded, "budget");
+  }
+
+  /**
    * Disconnects stalled clients until the budget holds, and has free space for the waiting replies.
    * Nothing can delay a push, and not every large reply can be foreseen. So the clients for which
    * those pile up do not get the whole `stalledRequestMs`.
@@ -366,7 +396,7 @@ export class ClientMemory implements ClientBudget {
     // A single reply may be larger than the budget.
     const largestBytes = entries.reduce((most, { replies }) => Math.max(most, replies), 0);
     const isOverdrawn = this.replyBytes > budget * MAX_OVERDRAFT + largestBytes;
-    const hasManyPushes = this.#isCause(this.#outputBytes + this.blocks.bytes - this.replyBytes);
+    const hasManyPushes = this.#isCause(this.#pushBytes);
     let excessBytes = this.bytes - budget;
     const stalled = [];
     for (const { client, input, state, output, replies, silentMs } of entries) {

@@ -8,7 +8,7 @@
  */
 import { bytesText } from "../base/quantity-texts.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import { ceilingBytesFor, leastDataBytes, marginBytes } from "./container-sizes.ts";
+import { besideCommand, ceilingBytesFor, leastDataBytes, marginBytes } from "./container-sizes.ts";
 import type { KernelExports } from "./kernel/kernel.ts";
 
 /** The parts of an EmbeddedStore that the limit uses. */
@@ -72,6 +72,8 @@ const UNMEASURED_SHARE = 1 / 16;
 const MIN_UNMEASURED_BYTES = 256 * 1024;
 /** A table is full if a write of this size does not fit. It then refuses smaller writes too. */
 const SMALL_WRITE_BYTES = 128 * 1024;
+/** However full a container is, clients may have this size of unread pushes together. */
+const MIN_PUSH_BYTES = 12 * MIB;
 
 export const CONTAINER_REMEDY =
   "Delete keys, or raise the container's limit. To turn this limit off, set --maxmemory 0";
@@ -85,6 +87,8 @@ export class ContainerLimit {
   isShort = false;
   /** The size of the data that this node's share of its container holds, in bytes. */
   ownDataBytes: number | undefined;
+  /** The total size of the unread pushes that the container holds, as of the latest measurement. */
+  pushBytes = Number.POSITIVE_INFINITY;
   readonly #parts: ContainerLimitParts;
   /** The most pages that each table had held at any measurement, in bytes. */
   readonly #peaks = new WeakMap<LimitedTable, number>();
@@ -145,6 +149,7 @@ export class ContainerLimit {
 
   /** Returns true if the measured use allows a write of this size to a table. May move records. */
   admits(table: LimitedTable, bytes: number): boolean {
+    if (this.isShort && bytes >= SMALL_WRITE_BYTES) this.#parts.heap.collectGarbage();
     // The request is held in a buffer while its data is stored.
     const neededBytes = Math.max(2 * bytes, SMALL_WRITE_BYTES);
     this.#unmeasuredBytes -= bytes;
@@ -228,6 +233,7 @@ export class ContainerLimit {
     this.#container = measure();
     const { limitBytes = Infinity, usedBytes = 0, lowestBytes = 0 } = this.#container ?? {};
     this.#marginBytes = marginBytes(lowestBytes, members);
+    this.pushBytes = Math.max(MIN_PUSH_BYTES, besideCommand(limitBytes - usedBytes) / members);
     const freeBytes = limitBytes - usedBytes - this.#marginBytes;
     this.isShort = freeBytes < -this.#marginBytes * SHORT_SHARE;
     this.#isTight = freeBytes < members * (this.#isTight ? TIGHT_BYTES.until : TIGHT_BYTES.from);

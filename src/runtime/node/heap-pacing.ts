@@ -9,7 +9,9 @@ const GROWTH_FLAG = "--heap-growing-percent";
 const SAVING_PERCENT = 10;
 /** A collection is due when the heap has grown by this many bytes, or by this share, since the last. */
 const GROWTH = { bytes: 3 * 1024 * 1024, share: 0.05 } as const;
-/** Released buffers do not grow the heap. Collections for them take 1% of the time at most. */
+/** A collection is also due when buffers, which are outside the heap, have grown by this many bytes. */
+const BUFFER_GROWTH_BYTES = 8 * 1024 * 1024;
+/** Buffers can be released without any growth. Collections for them take 1% of the time at most. */
 const REST_FACTOR = 100;
 
 /** The heap's growth applies to the whole process. Saving memory overrides the wanted percentage. */
@@ -19,7 +21,7 @@ export class HeapPacing {
   readonly #v8 = "bun" in process.versions ? undefined : process.getBuiltinModule("node:v8");
   #isSaving = false;
   #collect: (() => void) | undefined;
-  #due = { heapBytes: 0, atMs: 0 };
+  #due = { heapBytes: 0, bufferBytes: 0, atMs: 0 };
 
   /** Makes collections frequent and compacting, or ends that. */
   saveMemory(isOn: boolean): void {
@@ -36,12 +38,14 @@ export class HeapPacing {
   /** Runs a full collection if one is due. It is cheap enough to be called for each input. */
   collectGarbage(): void {
     const startMs = performance.now();
-    if (startMs < this.#due.atMs && this.#heapBytes < this.#due.heapBytes) return;
+    const { atMs, heapBytes, bufferBytes } = this.#due;
+    if (startMs < atMs && this.#heapBytes < heapBytes && this.#bufferBytes < bufferBytes) return;
     this.#collect ??= this.#collector();
     this.#collect();
     const [endMs, bytes] = [performance.now(), this.#heapBytes];
     this.#due = {
       heapBytes: bytes + Math.max(GROWTH.bytes, bytes * GROWTH.share),
+      bufferBytes: this.#bufferBytes + Math.max(BUFFER_GROWTH_BYTES, bytes * GROWTH.share),
       atMs: endMs + (endMs - startMs) * REST_FACTOR,
     };
   }
@@ -50,6 +54,10 @@ export class HeapPacing {
   get #heapBytes(): number {
     const spaces = this.#v8?.getHeapSpaceStatistics() ?? [];
     return spaces.find(({ space_name }) => space_name === "old_space")?.space_used_size ?? 0;
+  }
+
+  get #bufferBytes(): number {
+    return this.#v8?.getHeapStatistics().external_memory ?? 0;
   }
 
   #collector(): () => void {

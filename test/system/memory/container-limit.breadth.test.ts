@@ -118,3 +118,23 @@ it.for([
   expect(Math.min(...sizes)).toBeGreaterThan(leastMebibytes);
   await cluster.ready();
 });
+
+it("a full cache survives stalled subscribers, and many clients with large values", async (context) => {
+  const container = containerOf(context, 256);
+  const { port } = await startNode({ ...container, flags: ["--data", testDirectory(), ...CACHE] });
+  const clients = Array.from({ length: 40 }, () => clientOf({ host: "127.0.0.1", port }));
+  const value = Buffer.alloc(2_500_000, "v");
+  const writeValues = clients.map(async (client, at) => {
+    for (let key = 0; key < 8; key++) expect(await client.set(`${at}:${key}`, value)).toBe("OK");
+  });
+  await Promise.all(writeValues);
+  const subscribers = clients.splice(1, 8);
+  for (const [at, subscriber] of subscribers.entries()) {
+    await subscriber.subscribe(`${at}`);
+    subscriber.stream.pause();
+  }
+  for (let count = 0; count < 3000; count++) {
+    await clients[0]!.publish(`${count % subscribers.length}`, value.subarray(0, 100_000));
+  }
+  expect(await clients[0]!.dbsize()).toBeGreaterThan(40);
+});

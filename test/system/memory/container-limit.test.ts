@@ -7,6 +7,7 @@ import { pathToFileURL } from "node:url";
 import v8 from "node:v8";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
+import { memoryText } from "../../../src/cli/status/standalone.ts";
 import { linkBucket } from "../../../src/runtime/node/bucket/bucket-link.ts";
 import { readBucketSettings } from "../../../src/runtime/node/bucket/bucket-settings.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
@@ -384,4 +385,34 @@ it.each([
   // The log in memory takes at most half of what the container has for it.
   const { group } = follower.served.dispatcher.strict!;
   await expect.poll(() => group.log!.bytes).toBeLessThan(5 * MIB);
+});
+
+it("slow subscribers are disconnected before their messages fill the container", async () => {
+  const { node, warn, leaveFree } = await start({}, { mebibytes: 1024 });
+  const [slow, fast] = ["slow", "fast"].map((channel) => {
+    const socket = connect(node.address!.port, "127.0.0.1").on("error", () => {});
+    onTestFinished(() => void socket.destroy());
+    socket.write(`SUBSCRIBE ${channel} all\r\n`);
+    return socket;
+  });
+  slow!.pause();
+  fast!.resume();
+  await expect.poll(() => node.execute(["PUBLISH", "all", ""])).toBe(2);
+  // This is less than --subscriber-limit, and far less than the budget of all clients.
+  const message = "x".repeat(MIB);
+  for (let count = 0; count < 28; count++) await node.execute(["PUBLISH", "slow", message]);
+  expect(await node.execute(["PUBLISH", "all", ""])).toBe(2);
+  leaveFree(40 * MIB);
+  const { containerLimit } = node.served.node.store;
+  await expect.poll(() => containerLimit!.pushBytes).toBe(12 * MIB);
+  await expect.poll(() => node.execute(["PUBLISH", "all", ""])).toBe(1);
+  expect(String(warn.mock.calls)).toContain("the free memory of the container for the messages");
+  expect(await node.execute(["PUBLISH", "fast", ""])).toBe(1);
+});
+
+it("status shows the size that the container holds, if that is below --maxmemory", async () => {
+  const { node } = await start({ maxMemoryBytes: 200 * MIB });
+  const lines = String(await node.execute(["INFO", "all"], { as: "text" })).split("\r\n");
+  const info = new Map(lines.map((line) => line.split(":") as [string, string]));
+  expect(memoryText(info)).toMatch(/ of 21\.8\dM$/);
 });
