@@ -106,6 +106,11 @@ export class BufferPool {
     if (view.length >= MIN_POOLED_BYTES && this.#passedOn.delete(view.buffer)) this.give(view);
   }
 
+  /** Discards all buffers that are not lent out. */
+  empty(): void {
+    while (this.#free.length !== 0) this.#discardOldest();
+  }
+
   #remove(at: number): Uint8Array<ArrayBuffer> {
     const [buffer] = this.#free.splice(at, 1);
     this.#freeBytes -= buffer!.length;

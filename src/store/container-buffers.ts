@@ -7,6 +7,12 @@ import { besideCommand, bufferBytes } from "./container-sizes.ts";
 const CLIENTS_SHARE = 1 / 4;
 /** However full a container is, a request or a reply may have this size. */
 const MIN_BUFFER_BYTES = 8 * 1024 * 1024;
+/**
+ * The process can grow by this multiple of the budget of all clients. A strict write is also copied
+ * into a batch, into the Raft log and for the disk.
+ */
+const BUDGET_GROWTH = { usual: 2, strict: 8 } as const;
+const MIN_BUDGET_BYTES = 4 * 1024 * 1024;
 
 type BufferSetting = "inFlightBudgetBytes" | "maxRequestBytes" | "outputLimitBytes" | "hintBytes";
 
@@ -25,7 +31,7 @@ export class ContainerBuffers {
   }
 
   /** Must be called after each measurement. Without a container, the usual limits apply. */
-  fit(container: ContainerMemory | undefined): void {
+  fit(container: ContainerMemory | undefined, isStrict: boolean): void {
     const [settings, members] = [this.#settings, this.#members];
     const { limitBytes = Infinity, usedBytes = 0, lowestBytes = Infinity } = container ?? {};
     const freeBytes = besideCommand(limitBytes - usedBytes) / members;
@@ -35,9 +41,12 @@ export class ContainerBuffers {
     this.#lower("maxRequestBytes", Math.max(MIN_BUFFER_BYTES, stepBytes / 2));
     this.#lower("outputLimitBytes", stepBytes);
     if (!settings.isExplicit("inFlightBudgetBytes")) {
-      // The process can grow by twice this budget.
+      const fittingBytes = stepBytes / BUDGET_GROWTH[isStrict ? "strict" : "usual"];
       const shareBytes = (lowestBytes * CLIENTS_SHARE) / members;
-      this.#lower("inFlightBudgetBytes", Math.min(stepBytes / 2, shareBytes));
+      this.#lower(
+        "inFlightBudgetBytes",
+        Math.min(Math.max(MIN_BUDGET_BYTES, fittingBytes), shareBytes),
+      );
     }
     if (this.#hasHints && !settings.isExplicit("hintBytes")) {
       this.#lower("hintBytes", container ? bufferBytes(lowestBytes) / members : Infinity);

@@ -2,6 +2,7 @@
 // the size of its heap, so garbage alone could take the last free memory. The flags apply to the
 // whole process, so embedded nodes never use this.
 
+import { processBuffers } from "./process-buffers.ts";
 import { processWide } from "./process-wide.ts";
 
 const GROWTH_FLAG = "--heap-growing-percent";
@@ -35,8 +36,9 @@ export class HeapPacing {
     if (isOn) this.collectGarbage();
   }
 
-  /** Runs a full collection if one is due. It is cheap enough to be called for each input. */
+  /** Frees unused buffers, and runs a full collection if one is due. It is cheap enough for each input. */
   collectGarbage(): void {
+    processBuffers().empty();
     const startMs = performance.now();
     const { atMs, heapBytes, bufferBytes } = this.#due;
     if (startMs < atMs && this.#heapBytes < heapBytes && this.#bufferBytes < bufferBytes) return;

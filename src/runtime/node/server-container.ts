@@ -97,7 +97,7 @@ export function limitToContainer(served: ServedNode, given: Given, members: numb
       container && Math.floor(dataBytesIn(container.lowestBytes, layout) / divisor);
     const ofOthers = isLifted() ? [] : dataBytesOf(served, others);
     settings.limitToContainer(Math.min(limit.ownDataBytes ?? Infinity, ...ofOthers));
-    buffers.fit(container);
+    buffers.fit(container, layout.kind === "strict");
     if (container !== undefined) report(container.lowestBytes, layout);
     limit.tick(store);
   };
