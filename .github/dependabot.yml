@@ -17,8 +17,10 @@ updates:
         # Each of these gets its own pull request, because its output is stored or replicated.
         exclude-patterns: [lmdb, msgpackr, multilingual-stemmer, porter2, wasmoon-lua5.1]
     ignore:
-      # Vitest 5 needs Node.js 22.12, and the tests must run on Node.js 20.19.
+      # Version 5 of each needs Node.js 22.12, and the tests must run on Node.js 20.19.
       - dependency-name: vitest
+        versions: [">=5"]
+      - dependency-name: fast-check
         versions: [">=5"]
       # These types describe the oldest supported Node.js.
       - dependency-name: "@types/node"
