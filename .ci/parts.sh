@@ -4,7 +4,7 @@
 
 # The parts run on the version of Node.js that the Docker image ships. The build and the part node20
 # use the oldest supported version.
-SUITE_NODE=24 OLDEST_NODE=20
+SUITE_NODE=26 OLDEST_NODE=20
 
 # Each kind of part, with the number of parts that it is divided into. A part must take less than 30
 # minutes on two slow cores.

@@ -10,7 +10,7 @@
 # To replace the image of Redis or Valkey instead (docs/operations/redis-image.md):
 #   docker build --file deploy/Dockerfile --target redis --tag ringlet-redis .
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc asconfig.json tsconfig.json LICENSE ./
 COPY bin bin
@@ -25,7 +25,7 @@ RUN node tools/setup.mjs \
   && mv node_modules package/
 
 # Replaces the images of Redis and Valkey, with their commands, port, user and volume.
-FROM node:24-bookworm-slim AS redis
+FROM node:26-bookworm-slim AS redis
 # The user comes first, because Debian's package would give it another number.
 RUN groupadd --system --gid 999 redis \
   && useradd --system --gid 999 --uid 999 redis \
@@ -53,7 +53,7 @@ ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["redis-server"]
 
 # The default target must be the last one.
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /src/package /opt/ringlet
 RUN ln -s /opt/ringlet/bin/ringlet.mjs /usr/local/bin/ringlet \
   && install -d -o 1000 -g 1000 /data

@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # Development dependencies count too, because the build bundles some of them.
       - name: Audit the dependencies of Ringlet
         run: npm audit --package-lock-only

@@ -48,7 +48,7 @@ jobs:
     # .ci/run installs Debian's packages. Ubuntu offers Chromium only as a snap. The part "platforms"
     # has no container, because it needs a control group from the runner's systemd.
     container:
-      image: ${{ matrix.part != 'platforms' && 'node:20-bookworm' || '' }}
+      image: ${{ matrix.part != 'platforms' && 'node:26-bookworm' || '' }}
       # Tests kill processes, which an init process must reap. Chromium needs shared memory. The
       # parts "whole", "planted" and "restricted" create namespaces.
       options: --init --shm-size 1g ${{ contains(fromJSON('["whole", "planted", "restricted"]'), matrix.part) && '--privileged' || '' }}

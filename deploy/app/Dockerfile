@@ -1,7 +1,7 @@
 # The example application. From the root of the repository:
 #   npm pack --pack-destination deploy/app
 #   docker build --tag ringlet-app deploy/app
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 WORKDIR /app
 COPY package.json ringlet-*.tgz ./
 RUN npm install --ignore-scripts ./ringlet-*.tgz

@@ -35,7 +35,7 @@ it("exits after prerendering and after each signal", { timeout: 120_000 }, async
     mkdirSync(dirname(join(cwd, name)), { recursive: true });
     writeFileSync(join(cwd, name), text);
   }
-  const node = requireNode(context, 24);
+  const node = requireNode(context, 26);
   const vite = join(packages, "vite/bin/vite.js");
   const build = await runRinglet(["build"], { node, cwd, main: vite });
   expect(build.code, build.stderr).toBe(0);

@@ -80,7 +80,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     [
       "OUT_OF_MEMORY",
-      "The process cannot reserve about 10 GiB of address space for each WebAssembly module. Remove `ulimit -v` or `LimitAS`, or use Node.js 24, which then reserves less.",
+      "The process cannot reserve about 10 GiB of address space for each WebAssembly module. Remove `ulimit -v` or `LimitAS`, or use Node.js 24 or later, which then reserves less.",
     ],
   ],
   calls: [

@@ -17,7 +17,7 @@ export const NODE_MAJORS = [20, 22, 24, 26] as const;
 export type NodeMajor = (typeof NODE_MAJORS)[number];
 
 /** The versions in RUNTIMES. Only the full run installs the others. */
-const DEFAULT_MAJORS: readonly NodeMajor[] = [20, 24];
+const DEFAULT_MAJORS: readonly NodeMajor[] = [20, 26];
 
 /** A runtime's executable, flags and environment. */
 export type Runtime = Required<Pick<RunOptions, "node" | "nodeFlags" | "env">>;

@@ -32,7 +32,7 @@ export async function wrangler(context: TestContext, folder: string, args: reado
   const main = join(requirePackages(context, "wrangler"), "node_modules/wrangler");
   const env = wranglerEnv(folder);
   // Wrangler does not run on Node.js 20.
-  return promisify(execFile)(requireNode(context, 24), [main, ...args], { cwd: folder, env });
+  return promisify(execFile)(requireNode(context, 26), [main, ...args], { cwd: folder, env });
 }
 
 /** Returns the variables that keep wrangler offline, with its own files in `folder`. */

@@ -33,7 +33,7 @@ it.for(Object.entries(BINDINGS))(
     const settings = { ...JSON.parse(readFileSync(config, "utf8")), ...binding };
     writeFileSync(config, JSON.stringify(settings));
 
-    const node = requireNode(context, 24);
+    const node = requireNode(context, 26);
     // Wrangler moves its registry of running Workers if the home folder gets a .wrangler folder.
     const options = { cwd: folder, env: wranglerEnv(join(folder, "home")) };
     const vite = join(packages, "vite/bin/vite.js");

@@ -34,13 +34,13 @@ debian() {
 part_root() {
   debian "$1" --include=systemd,systemd-sysv,dbus,sudo,procps,iproute2,openssl,curl,ca-certificates \
     --include=docker.io,containerd,iptables,conntrack,containernetworking-plugins \
-    --include=haproxy,redis-server,qemu-user,libstdc++6-arm64-cross
+    --include=haproxy,redis-server,qemu-user,libatomic1,libatomic1-arm64-cross,libstdc++6-arm64-cross
 }
 
 # The base of the stand-in images, and a repository of the packages that Dockerfiles install.
 part_images() {
   mkdir "$1/debs"
-  debian "$1/debian.tar" \
+  debian "$1/debian.tar" --include=libatomic1 \
     --customize-hook='chroot "$1" apt-get -qq install --download-only --no-install-recommends busybox haproxy redis-tools' \
     --customize-hook="sync-out /var/cache/apt/archives '$1/debs'"
   (cd "$1/debs" && apt-ftparchive packages . > Packages)
@@ -93,7 +93,7 @@ part_npm() {
     audit=false fund=false update-notifier=false > "$1/npmrc"
 }
 
-node_version=$(node -p 'require("./test/packages/runtimes/package.json").dependencies.node24.split("@")[1]')
+node_version=$(node -p 'require("./test/packages/runtimes/package.json").dependencies.node26.split("@")[1]')
 part root
 part images
 part kernel

@@ -50,7 +50,7 @@ const ALL = Object.keys(PROTOCOLS) as Protocol[];
 
 type RuntimeOf = (context: TestContext, folder: string) => RunOptions;
 const RUNTIMES: [string, RuntimeOf][] = [
-  ...breadth<readonly NodeMajor[]>([24], NODE_MAJORS).map((major): [string, RuntimeOf] => [
+  ...breadth<readonly NodeMajor[]>([26], NODE_MAJORS).map((major): [string, RuntimeOf] => [
     `Node.js ${major}`,
     (context) => ({ node: requireNode(context, major) }),
   ]),

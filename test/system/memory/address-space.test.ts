@@ -24,8 +24,8 @@ it.runIf(process.platform === "linux")(
 );
 
 it.runIf(process.platform === "linux")(
-  "createNode() starts under that limit on Node.js 24, which then reserves less",
+  "createNode() starts under that limit on Node.js 26, which then reserves less",
   async (context) => {
-    expect(await startLimited(requireNode(context, 24))).toBe("PONG\n");
+    expect(await startLimited(requireNode(context, 26))).toBe("PONG\n");
   },
 );
