@@ -97,7 +97,7 @@ async function saveUnderLoad({ port, pid }: Server, keys: number) {
     socket.write(
       `${Array.from({ length: PIPELINE }, transfer).join("")}INFO persistence\r\nPING\r\n`,
     );
-    for (replies = ""; !replies.endsWith("+PONG\r\n"); ) replies += await once(socket, "data");
+    for (replies = ""; !replies.endsWith("+PONG\r\n");) replies += await once(socket, "data");
     transactions += PIPELINE;
     peakBytes = Math.max(peakBytes, residentBytes(pid));
   }

@@ -190,7 +190,7 @@ async function writeUntilSnapshot({ port, pid }: Server, keys: number): Promise<
     await sleep(WRITE_PAUSE_MS);
     const key = keyOf(Math.floor(Math.random() * keys));
     socket.write(`SET ${key} '${VALUES[0]}'\r\nINFO persistence\r\nPING\r\n`);
-    for (replies = ""; !replies.endsWith("+PONG\r\n"); ) replies += await once(socket, "data");
+    for (replies = ""; !replies.endsWith("+PONG\r\n");) replies += await once(socket, "data");
     if (!replies.startsWith("+OK")) throw new Error(`the home answered SET with ${replies}`);
     peakBytes = Math.max(peakBytes, residentBytes(pid));
   }

@@ -182,7 +182,7 @@ function over<Input>(inputs: readonly Input[], call: (input: Input) => unknown):
 
 /** Returns the processor time of one run of each side, in nanoseconds. */
 async function compare(a: Run, b: Run, repetitions: number): Promise<[number, number]> {
-  for (const end = processorMs() + WARM_UP_MS; processorMs() < end; ) {
+  for (const end = processorMs() + WARM_UP_MS; processorMs() < end;) {
     a(1);
     b(1);
   }

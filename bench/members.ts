@@ -119,7 +119,7 @@ const plainClients = (server: Pick<Server, "port">) => PipelinedClients.plain(se
 
 /** Waits until each shard's leadership has moved to its preferred rack. */
 async function untilSettled({ port }: Server): Promise<void> {
-  for (let before = "", slots = "?"; slots !== before; ) {
+  for (let before = "", slots = "?"; slots !== before;) {
     before = slots;
     await new Promise((resolve) => setTimeout(resolve, SETTLE_MS));
     slots = await ask(port, "CLUSTER SLOTS");

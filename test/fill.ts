@@ -92,7 +92,7 @@ export async function fill(
 /** Returns how many of the acknowledged writes are missing. */
 export async function countMissing(send: Send, proofs: readonly Proof[]): Promise<number> {
   let missing = 0;
-  for (let at = 0; at < proofs.length; ) {
+  for (let at = 0; at < proofs.length;) {
     const some: Proof[] = [];
     for (let bytes = 0; at < proofs.length && bytes < 256 * 1024; at++) {
       some.push(proofs[at]!);

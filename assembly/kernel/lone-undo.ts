@@ -147,7 +147,7 @@ function restoreAll(): bool {
 function removeFrames(): void {
   tellPending();
   let to = firstFrame;
-  for (let from = firstFrame; from < framesLength; ) {
+  for (let from = firstFrame; from < framesLength;) {
     const frame = frames() + from;
     const length = frameLength(frame);
     if (!isOfScript(frame, from)) {

@@ -30,7 +30,7 @@ export function packLzf(from: u32, length: u32, start: u32): u32 {
   let run = start;
   let to = start + 1;
   let probe = LZF.probeBytes;
-  for (let at: u32 = 0; at < length; ) {
+  for (let at: u32 = 0; at < length;) {
     if (to > limit) return 0;
     if (at >= probe) {
       if (to - start > at - (at >> 4)) return 0;

@@ -131,7 +131,7 @@ export function readKeys(from: u32, to: u32, knownTypes: u32, knownLongest: u32)
   boundary = isInCollection ? -1 : from;
   let keyOutput: u32 = 0;
   let keyCommands: u32 = 0;
-  for (let work: u64 = 0; work < WORK_BYTES && outputLength < WORK_BYTES && hasSpaceForDigest(); ) {
+  for (let work: u64 = 0; work < WORK_BYTES && outputLength < WORK_BYTES && hasSpaceForDigest();) {
     const isBeginning = !isInCollection;
     const before = isBeginning ? 0 : valueWork();
     const isRead = isBeginning ? beginKey() : readStep();

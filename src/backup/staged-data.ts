@@ -78,7 +78,7 @@ export function withProgress(table: LoadedTable, { progress }: Job, step: string
 /** Splits between frames. The last run has any malformed rest, which the table refuses. */
 function* runsOf(frames: Uint8Array): Generator<Uint8Array> {
   let from = 0;
-  for (let at = 0; at + FRAME_BYTES.header <= frames.length; ) {
+  for (let at = 0; at + FRAME_BYTES.header <= frames.length;) {
     if (at - from >= RUN_BYTES) {
       yield frames.subarray(from, at);
       from = at;

@@ -79,7 +79,7 @@ const isAnswered = (session: Session, slot: number): Promise<boolean> =>
 
 async function poll(session: Session, ms: number, isDone: () => Promise<boolean>) {
   const { runtime } = session.bucket;
-  for (const endsAt = runtime.monotonic() + ms; runtime.monotonic() < endsAt; ) {
+  for (const endsAt = runtime.monotonic() + ms; runtime.monotonic() < endsAt;) {
     await session.sleep(POLL_MS);
     if (await isDone()) return true;
   }

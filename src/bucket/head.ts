@@ -32,7 +32,7 @@ export async function findHead(
   session: Session,
   proofs?: Proofs,
 ): Promise<RecordHeader | undefined> {
-  for (let missing = 0; ; ) {
+  for (let missing = 0; ;) {
     const { slot, isCutShort } = await findEnd(session, proofs);
     if (isCutShort) throw damaged(session.url, recordName(slot + 1), "is missing");
     if (slot === 0) return undefined;
@@ -158,7 +158,7 @@ export async function newestManifestAt(
 ): Promise<Manifest | undefined> {
   const remaining = [...slots];
   let found: Manifest | undefined;
-  for (let low = 0, high = slots.length; low < high; ) {
+  for (let low = 0, high = slots.length; low < high;) {
     const middle = (low + high) >>> 1;
     const manifest = await readManifest(session, remaining[middle]!).catch((error) => {
       if (!hasCode(error, "BUCKET_DAMAGED")) throw error;

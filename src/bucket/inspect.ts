@@ -170,7 +170,7 @@ class Inspection {
     const runs: Run[] = [];
     const startBytes = await startRecordBytes(session);
     const limit = Math.min(last - before, MAX_PAGE_OBJECTS);
-    for (let after = recordName(before); after < recordName(last); ) {
+    for (let after = recordName(before); after < recordName(last);) {
       const page = await session.request(({ signal }) =>
         session.bucket.store.list(LOG, { after, limit, signal }),
       );

@@ -108,7 +108,7 @@ export class LogReader implements Follower {
    * The bucket is damaged only if a new load fails at the same object.
    */
   async catchUp(): Promise<void> {
-    for (let failedAt: string | undefined; ; ) {
+    for (let failedAt: string | undefined; ;) {
       const isNewLoad = this.#position === undefined;
       try {
         if (isNewLoad) await this.#begin(failedAt !== undefined);

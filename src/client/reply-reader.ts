@@ -125,7 +125,7 @@ export class ReplyReader {
     makerOf: (ahead: number) => ReplyMaker<unknown> | undefined = () => undefined,
   ): Omit<RespReplies, "values"> & { readonly values: readonly (RespValue | MadeReply)[] } {
     const values: (RespValue | MadeReply)[] = [];
-    for (let start = 0; ; ) {
+    for (let start = 0; ;) {
       if (this.#skipped !== undefined) {
         const { counter, count, error } = this.#skipped;
         start = counter.advance(bytes, start, count);

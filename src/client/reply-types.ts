@@ -13,13 +13,11 @@ export type Completed<C = Words> = C | readonly [CommandName, never];
 
 /** The commands `C` of a transaction, whose names editors complete. */
 export type CompletedAll<C = readonly Words[]> =
-  | C
-  | readonly [Completed<never>, ...Completed<never>[]];
+  C | readonly [Completed<never>, ...Completed<never>[]];
 
 /** The commands `C` of a transaction, or a function that returns them. */
 export type CommandsOrBuilder<C = readonly Words[]> =
-  | CompletedAll<C>
-  | (() => CompletedAll<C> | Promise<CompletedAll<C>>);
+  CompletedAll<C> | (() => CompletedAll<C> | Promise<CompletedAll<C>>);
 
 /** The value of a string key with the option `as: F`. */
 export type StoredValue<F> = F extends "bytes" ? Uint8Array : F extends "json" ? unknown : string;
@@ -64,8 +62,7 @@ export type RepliesTo<C extends readonly Words[], F extends AnyFormat, Mode> = {
  * does not make a wrong assignment compile, because the result still includes the real type.
  */
 export type InferredReply<C extends readonly CommandArgument[], F extends AnyFormat, Expected> =
-  | ReplyTo<C, F>
-  | Expected;
+  ReplyTo<C, F> | Expected;
 
 type ReplyOf<C, Bulk, Other> = C extends readonly [infer Name, ...unknown[]]
   ? Name extends string

@@ -12,12 +12,7 @@ import { ARRAY, BULK, endLine, headLength, writeHead } from "./resp-lengths.ts";
  * strings, and buffers and views are sent unchanged.
  */
 export type RequestArgument =
-  | string
-  | number
-  | bigint
-  | boolean
-  | ArrayBufferView
-  | ArrayBufferLike;
+  string | number | bigint | boolean | ArrayBufferView | ArrayBufferLike;
 
 /** A server's limits on commands. The server closes the connection if a command exceeds them. */
 export interface RequestLimits {

@@ -35,7 +35,7 @@ export function endLine(bytes: Uint8Array, at: number): number {
 /** Returns views of the arguments of the first request, which is an array of bulk strings. */
 export function requestWords(request: Uint8Array): Uint8Array[] {
   const words: Uint8Array[] = [];
-  for (let at = request.indexOf(LF) + 1; at < request.length && request[at] !== ARRAY; ) {
+  for (let at = request.indexOf(LF) + 1; at < request.length && request[at] !== ARRAY;) {
     let length = 0;
     while (request[++at] !== CR) length = length * 10 + request[at]! - ZERO;
     words.push(request.subarray(at + 2, at + 2 + length));

@@ -117,7 +117,7 @@ class LongPop implements LongWork {
     const { count, isLast } = this.#popped;
     const told = flagsOf(this.#popped, reply);
     try {
-      for (let done = 0; done < count; ) {
+      for (let done = 0; done < count;) {
         this.#staging.open();
         const rank = isLast ? count - 1 - done : done;
         done += tellSome(this.#store, this.#found, rank, count - done, told);

@@ -52,7 +52,7 @@ export function popSeveral(call: Call, popping: Popping): void {
     const what =
       popping.what | (isLast ? TELL.backwards : 0) | (reply.protocol === 3 ? TELL.resp3 : 0);
     const output = { encoded: (part: Uint8Array) => reply.raw(part) };
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const rank = isLast ? elements.size - 1 - done : done;
       done += tellSome(store, output, rank, length - done, what);
     }

@@ -75,7 +75,7 @@ class LongTelling implements LongWork {
     const told = what | (reply.protocol === 3 ? TELL.resp3 : 0);
     const direction = (what & TELL.backwards) === 0 ? 1 : -1;
     try {
-      for (let done = 0; done < count; ) {
+      for (let done = 0; done < count;) {
         if (!this.#held.open()) {
           this.#found.clear();
           this.#runAgain(reply);

@@ -29,7 +29,7 @@ export function digestKeys(call: Call): void {
   items.expect(args.length * ITEM_BYTES);
   items.array(args.length - 1);
   let index = 1;
-  for (let work = FIRST_WORK; index < args.length; ) {
+  for (let work = FIRST_WORK; index < args.length;) {
     const end = Math.min(args.length, index + BATCH_KEYS);
     const area = store.reserveScratch((BATCH_KEYS + 1) * ITEM_BYTES);
     index = types.digestKeys(database.index, args.address, index, end, area, work, protocol);

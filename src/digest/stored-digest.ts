@@ -117,7 +117,7 @@ function lookUp(store: EmbeddedStore, index: number, key: Uint8Array): FoundKey 
 
 function contentNow(store: EmbeddedStore, { entry, kind }: FoundKey): ContentDigest {
   if (kind === KIND.string) return digestOfString(store, entry);
-  for (const steps = digestOfOpen(store, kind); ; ) {
+  for (const steps = digestOfOpen(store, kind); ;) {
     const step = steps.next();
     if (step.done) return step.value;
   }
@@ -154,7 +154,7 @@ export function* digestOfOpen(store: EmbeddedStore, kind: number): DigestSteps<C
 const NO_NAME = new Uint8Array(0);
 
 function* addInKernel({ types }: EmbeddedStore, size: number, builder: DigestBuilder) {
-  for (let rank = 0; rank < size; ) {
+  for (let rank = 0; rank < size;) {
     if (rank > 0) yield;
     const digest = types.digestElements(rank, STEP_WORK);
     builder.add({ digest, fieldExpiry: types.digestFieldExpiry() });
@@ -185,7 +185,7 @@ function* visit(open: OpenElements, first: number, add: (element: ModuleElement)
   const limit = STEP_WORK / HOST_FACTOR;
   let count = FIRST_ELEMENTS;
   let work = 0;
-  for (let rank = first; rank < open.size; ) {
+  for (let rank = first; rank < open.size;) {
     if (work >= limit) {
       work = 0;
       yield;

@@ -88,7 +88,7 @@ export class PushBacklog {
 
   #copy(bytes: Uint8Array): Segment[] {
     const copy: Segment[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const block = this.#blockFor(bytes.length - at);
       const start = block.length;
       const part = bytes.subarray(at, at + block.bytes.length - start);

@@ -87,7 +87,7 @@ export interface RestOfReply {
 
 /** Writes all parts of a deferred reply in order. */
 export async function writeWhole(later: LaterReply, reply: RespWriter): Promise<void> {
-  for (let next: LaterReply | undefined = later; next !== undefined; ) {
+  for (let next: LaterReply | undefined = later; next !== undefined;) {
     const write: LateWrite = await next;
     write(reply);
     next = write.rest?.next();

@@ -13,7 +13,7 @@ const ESCAPED: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b
 /** Returns a view of each request. */
 export function splitRequests(bytes: Uint8Array): Uint8Array[] {
   const requests: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end =
       bytes[at] === ARRAY ? itemEnd(bytes, at) : bytes.indexOf(LF, at) + 1 || bytes.length;
     requests.push(bytes.subarray(at, end));

@@ -111,7 +111,7 @@ export class GossipSplitter {
    * cannot be read further after an error.
    */
   push(bytes: Uint8Array, maxBodyBytes: number, take: (body: Uint8Array) => void): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const some = bytes.subarray(at, at + this.#part.length - this.#filled);
       this.#part.set(some, this.#filled);
       this.#filled += some.length;

@@ -103,7 +103,7 @@ export function decodeMapMessage(body: Uint8Array): MapMessage {
       return { kind: "digest", digest: decodeDigestAnswer(rest) };
     case ENTRIES: {
       const entries: MapEntry[] = [];
-      for (let at = 0; at < rest.length; ) at += decodeEntry(rest.subarray(at), entries);
+      for (let at = 0; at < rest.length;) at += decodeEntry(rest.subarray(at), entries);
       return { kind: "entries", entries };
     }
     default:

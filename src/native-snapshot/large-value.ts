@@ -148,7 +148,7 @@ export class LargeValue {
       if (isTurnOver()) await pause();
     }
     if (frozen.isLost || digester === undefined) return !frozen.isLost;
-    for (const steps = digester.steps(); ; ) {
+    for (const steps = digester.steps(); ;) {
       const { done, value } = steps.next();
       if (done) {
         this.digest = value;

@@ -146,7 +146,7 @@ export class DigestList {
       this.#data.setUint32(at + ENTRY_AT.rest, expiry, true);
       this.#data.setUint32(at + ENTRY_AT.rest + 4, expiry / 2 ** 32, true);
     }
-    for (let from = keyEnd, to = this.#length; from > keyAt; ) list[--to] = bytes[--from]!;
+    for (let from = keyEnd, to = this.#length; from > keyAt;) list[--to] = bytes[--from]!;
   }
 
   /** Makes space for an entry, and returns its offset. */
@@ -178,7 +178,7 @@ export class DigestList {
 /** Yields the entries of a mark. The keys are views of it. */
 export function* digestsIn({ entries }: DigestsMark): Generator<DigestEntry, void, void> {
   const data = view(entries);
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const lengthAndFlags = data.getInt32(at + ENTRY_AT.keyLength, true);
     const end = at + entryBytes(lengthAndFlags);
     const keyAt = end - (lengthAndFlags & KEY_LENGTH_MASK);
@@ -199,7 +199,7 @@ export function visitDigests(
   { entries }: DigestsMark,
   visit: (digestAt: number, expiryAt: number, keyAt: number, end: number) => void,
 ): void {
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const lengthAndFlags = u32At(entries, at + ENTRY_AT.keyLength);
     const end = at + entryBytes(lengthAndFlags);
     const expiryAt = lengthAndFlags & ENTRY_FLAG.hasExpiry ? at + ENTRY_AT.rest : 0;

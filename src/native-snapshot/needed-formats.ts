@@ -25,7 +25,7 @@ export function formatOfRecord(frame: Uint8Array, anyState: boolean): RingFormat
 
 /** `value` has the plain elements of a hash, or of a part of one. */
 function hasExpiringFields(value: Uint8Array): boolean {
-  for (let at: number = ELEMENT_BYTES.head; at < value.length; ) {
+  for (let at: number = ELEMENT_BYTES.head; at < value.length;) {
     if (value[at] === ELEMENT.expiring) return true;
     at +=
       ELEMENT_BYTES.set +

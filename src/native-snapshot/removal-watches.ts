@@ -89,7 +89,7 @@ export class RemovalWatch implements FeedListener {
   }
 
   changed(frames: Uint8Array): void {
-    for (let at = 0; at < frames.length && !this.#hasMissed; ) {
+    for (let at = 0; at < frames.length && !this.#hasMissed;) {
       const { length, type, database, flags, aux } = frameHead(frames, at);
       if (type === FRAME.floor) this.#flushed.add(database);
       else if (type === FRAME.write && flags & FRAME_FLAG.tombstone && aux !== AUX.evicted) {

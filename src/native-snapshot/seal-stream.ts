@@ -47,7 +47,7 @@ export async function* sealStream(
   for await (const piece of stream.pieces()) {
     if (piece.length > left) throw otherLength(size, "more");
     left -= piece.length;
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const part = piece.subarray(at, at + chunk.length - filled);
       const isWhole = part.length === chunk.length;
       if (!isWhole) chunk.set(part, filled);

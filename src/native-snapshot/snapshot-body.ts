@@ -97,7 +97,7 @@ async function* framesOf(
   for await (const { buffer, byteOffset, length } of stream.pieces()) {
     // A piece can be a Buffer of Node.js, whose views take longer to create.
     const piece = new Uint8Array(buffer, byteOffset, length);
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       let part = piece.subarray(at, at + TURN_BYTES);
       at += part.length;
       pageBytes += part.length;

@@ -138,7 +138,7 @@ export class StagedBytes implements StreamBytes {
    */
   async *pieces(): AsyncGenerator<Uint8Array> {
     this.#closeBlock();
-    for (let at = 0; at < this.#writtenBytes; ) {
+    for (let at = 0; at < this.#writtenBytes;) {
       const piece = await this.#read(at, Math.min(STEP_BYTES, this.#writtenBytes - at));
       at += piece.length;
       yield piece;

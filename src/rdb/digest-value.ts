@@ -29,7 +29,7 @@ export function digestOfBody(
   const input = RdbInput.of(body);
   const value = openValue(input, input.u8(), version);
   if (value === undefined) return undefined;
-  for (const steps = digestOfEncoded(input, value, nowMs); ; ) {
+  for (const steps = digestOfEncoded(input, value, nowMs); ;) {
     const step = steps.next();
     if (step.done) return step.value;
   }

@@ -55,7 +55,7 @@ export class FrozenElements {
   }
 
   *batches(first = 0): Generator<readonly Element[], void, void> {
-    for (let rank = first; rank < this.size; ) {
+    for (let rank = first; rank < this.size;) {
       const some = this.readSome(rank);
       rank += some.length;
       yield some;

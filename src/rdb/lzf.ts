@@ -122,7 +122,7 @@ export class LzfPacker {
     let run = 0;
     let to = 1;
     let probe = LZF.probeBytes;
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       if (to + 4 > room) return undefined;
       if (at >= probe) {
         if (to > at - (at >> 4)) return undefined;

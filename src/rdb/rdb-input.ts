@@ -169,7 +169,7 @@ export class RdbInput {
   }
 
   *#pieces(length: number): Generator<Uint8Array, void, void> {
-    for (const end = this.position + length; this.position < end; ) {
+    for (const end = this.position + length; this.position < end;) {
       if (this.#at === this.#bytes.length) this.#advance();
       yield this.take(Math.min(end - this.position, this.#bytes.length - this.#at));
     }

@@ -127,7 +127,7 @@ export function* readFile<Run = never>(
   let database = resumes?.database ?? 0;
   let expiry = 0n;
   let isOfAof = false;
-  for (let part = 0; ; ) {
+  for (let part = 0; ;) {
     if (readKeys && expiry === 0n && !BEFORE_KEY.has(part)) yield* readKeys(database);
     part = input.u8();
     switch (part) {

@@ -76,7 +76,7 @@ export function* readElements(input: RdbInput, type: number): Generator<SomeElem
 }
 
 function* strings(input: RdbInput, count: number): Generator<SomeElements, void, void> {
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     const items: Uint8Array[] = [];
     while (left > 0 && items.length < AT_ONCE) {
       items.push(input.string());
@@ -87,7 +87,7 @@ function* strings(input: RdbInput, count: number): Generator<SomeElements, void,
 }
 
 function* expiringFields(input: RdbInput): Generator<SomeElements, void, void> {
-  for (let left = input.count(); left > 0; ) {
+  for (let left = input.count(); left > 0;) {
     const items: Uint8Array[] = [];
     const expiries: number[] = [];
     while (left > 0 && items.length < AT_ONCE) {
@@ -102,7 +102,7 @@ function* expiringFields(input: RdbInput): Generator<SomeElements, void, void> {
 /** Redis stores each expiry as its distance from the earliest expiry plus 1, or as 0 for none. */
 function* expiringFieldsOfRedis(input: RdbInput): Generator<SomeElements, void, void> {
   const earliest = Number(input.view(8).getBigInt64(0, true));
-  for (let left = input.count(); left > 0; ) {
+  for (let left = input.count(); left > 0;) {
     const items: Uint8Array[] = [];
     const expiries: number[] = [];
     while (left > 0 && items.length < AT_ONCE) {
@@ -125,7 +125,7 @@ function fieldsWithTimes(packed: readonly PackedItem[]): SomeElements {
 }
 
 function* members(input: RdbInput, isBinary: boolean): Generator<SomeElements, void, void> {
-  for (let left = input.count(); left > 0; ) {
+  for (let left = input.count(); left > 0;) {
     const items: Uint8Array[] = [];
     const scores: number[] = [];
     while (left > 0 && items.length < AT_ONCE) {

@@ -26,7 +26,7 @@ export interface RestoredStream {
 export function restoreStream(call: Call, value: RestoredStream): () => void {
   const { bytes, type } = value;
   let rest: StreamRest | undefined;
-  for (const parts = readStream(RdbInput.of(bytes), type); rest === undefined; ) {
+  for (const parts = readStream(RdbInput.of(bytes), type); rest === undefined;) {
     call.store.kernel.progress.report();
     const next = parts.next();
     if (next.done === true) rest = next.value;

@@ -36,7 +36,7 @@ export function positionOfValue(
 
 function runsOfOpenList({ types }: EmbeddedStore, size: number): string[] | undefined {
   const runs: [first: bigint, count: number][] = [];
-  for (let rank = 0; rank < size; ) {
+  for (let rank = 0; rank < size;) {
     const count = types.listLeafAt(rank);
     if (count === 0) return undefined;
     const first = BigInt.asUintN(64, types.listLeafNumber());

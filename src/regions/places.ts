@@ -2,17 +2,7 @@
 
 /** A location hint of Cloudflare. */
 export type RegionName =
-  | "wnam"
-  | "enam"
-  | "sam"
-  | "weur"
-  | "eeur"
-  | "apac"
-  | "apac-ne"
-  | "apac-se"
-  | "oc"
-  | "afr"
-  | "me";
+  "wnam" | "enam" | "sam" | "weur" | "eeur" | "apac" | "apac-ne" | "apac-se" | "oc" | "afr" | "me";
 
 /** The approximate latitude and longitude of each region's datacenters, in degrees. */
 const CENTERS: Readonly<Record<RegionName, readonly [number, number]>> = {

@@ -36,7 +36,7 @@ export class ReadReports {
     follow(settings.get("maxMemoryPolicy"));
     settings.onChange("maxMemoryPolicy", follow);
     node.ring!.onRequest(REQUEST_KIND.reads, ({ body }) => {
-      for (const report = new FieldReader(body); !report.isAtEnd; ) {
+      for (const report = new FieldReader(body); !report.isAtEnd;) {
         const [database, key] = [report.u8(), store.place(report.bytes())];
         if (store.databases[database]) store.kernel.hostFind(database, key.pointer, key.length, 1);
       }

@@ -73,7 +73,7 @@ export class ObservedCommands implements CommandObserver {
 
   sending(output: Uint8Array): void {
     const counter = this.#counter;
-    for (let at = 0; at < output.length && this.#answered < this.#started.length; ) {
+    for (let at = 0; at < output.length && this.#answered < this.#started.length;) {
       if (!counter.isWithinReply) this.#isInPush = output[at] === PUSH;
       const from = at;
       at = counter.advance(output, at, counter.count + 1);

@@ -22,7 +22,7 @@ class StateFrame {
   /** Yields the offset of each element, and the offset of its expiry if it has one. */
   *elements(): Generator<{ at: number; expiryAt: number | undefined }> {
     const { data } = this;
-    for (let at = this.state + STATE_AT.elements; at < data.byteLength; ) {
+    for (let at = this.state + STATE_AT.elements; at < data.byteLength;) {
       const flags = data.getUint8(at + STATE_ELEMENT_AT.flags);
       let end = at + STATE_ELEMENT_AT.name + data.getUint32(at + STATE_ELEMENT_AT.nameLength, true);
       end += data.getUint32(at + STATE_ELEMENT_AT.valueLength, true);

@@ -14,9 +14,9 @@ export async function shrinkFaults(
 ): Promise<readonly Fault[]> {
   let needed = faults;
   let asked = 0;
-  for (let size = Math.ceil(needed.length / 2); size >= 1; ) {
+  for (let size = Math.ceil(needed.length / 2); size >= 1;) {
     let isSmaller = false;
-    for (let at = 0; at < needed.length && asked < most; ) {
+    for (let at = 0; at < needed.length && asked < most;) {
       const fewer = [...needed.slice(0, at), ...needed.slice(at + size)];
       asked++;
       if (await fails(fewer)) {

@@ -35,7 +35,7 @@ export class FieldEvents {
     const start = types.fieldEventsTake() >>> 0;
     const events = memory.bytes.slice(start, start + length);
     const view = new DataView(events.buffer);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const end = at + FIELD_EVENT_AT.key + view.getUint32(at, true);
       const key = events.subarray(at + FIELD_EVENT_AT.key, end);
       const isDeleted = events[at + FIELD_EVENT_AT.isDeleted] === 1;

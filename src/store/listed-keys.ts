@@ -12,7 +12,7 @@ export interface ListedKey {
 export function listedKeys({ memory }: Pick<Table, "memory">, start: number, length: number) {
   const { bytes } = memory;
   const keys: ListedKey[] = [];
-  for (let at = start; at < start + length; ) {
+  for (let at = start; at < start + length;) {
     const from = at + LISTED_KEY_AT.key;
     const end = from + u32At(bytes, at + LISTED_KEY_AT.keyLength);
     keys.push({ database: u32At(bytes, at + LISTED_KEY_AT.database), key: bytes.slice(from, end) });

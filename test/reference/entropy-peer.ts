@@ -131,7 +131,7 @@ function readStream(bytes: Buffer, key: PeerKey | undefined, negotiations: numbe
   if (flag !== (key ? 1 : 0)) throw new Error(`encrypt_flag ${flag}`);
   if (take(headerSize - 8).some((byte) => byte !== 0)) throw new Error("padding is not zero");
   const chunks: Buffer[] = [];
-  for (let left = total; left > 0; ) {
+  for (let left = total; left > 0;) {
     const [length = 0] = words(1);
     if (length === 0 || length > cipherSize) throw new Error(`chunk of ${length}`);
     let plain = take(length);

@@ -44,7 +44,7 @@ export class User {
       while (this.mustWait && this.#state === "running");
       this.isWaiting = false;
     }
-    for (let n = 0; this.#state === "finishing" && !this.isDone; ) {
+    for (let n = 0; this.#state === "finishing" && !this.isDone;) {
       const { error, value } = await (workload === "keys"
         ? this.#call("GET", this.#key(n))
         : this.#call("RPOP", this.name));

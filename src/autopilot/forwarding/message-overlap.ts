@@ -71,7 +71,7 @@ class MessageCutter {
 
   *cut(chunk: Uint8Array): Generator<Uint8Array> {
     const counter = this.#counter;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const end = counter.advance(chunk, at, counter.count + 1);
       this.parts.push(new Uint8Array(chunk.subarray(at, end)));
       at = end;

@@ -24,7 +24,7 @@ export async function applyInTurn<Outcome>(
 ): Promise<readonly Outcome[]> {
   const outcomes = new Map<WriteFrame, Outcome>();
   let freed = 0;
-  for (let left = writes; left.length !== 0; ) {
+  for (let left = writes; left.length !== 0;) {
     const refused: WriteFrame[] = [];
     let refusal: unknown;
     for (const write of left) {

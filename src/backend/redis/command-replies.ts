@@ -14,7 +14,7 @@ const LF = 10;
 /** Parses the complete replies from `start` on. */
 export function commandReplies(codec: Codec, bytes: Uint8Array, start = 0): RespValue[] {
   const replies: RespValue[] = [];
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     const { values, end, error } = codec.parseReplies(bytes, at);
     for (const value of values) replies.push(value);
     if (error === null) return replies;

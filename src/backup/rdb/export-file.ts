@@ -63,7 +63,7 @@ export class ExportFile implements WritableFile {
 
 /** Writes all of `bytes` at a position of a file. */
 export function writeAt(file: number, bytes: Uint8Array, position: number): void {
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     done += writeSync(file, bytes, done, bytes.length - done, position + done);
   }
 }

@@ -351,7 +351,7 @@ class Export {
   async run(nodes: readonly NodeConnection[], step: string, check: WrittenCheck): Promise<number> {
     this.#sources = await Promise.all(nodes.map((node) => this.#count(node)));
     const batches = this.#batches();
-    for (let batch = await batches.next(); !batch.done; ) {
+    for (let batch = await batches.next(); !batch.done;) {
       // The next request is sent first, so that the node works while this batch is saved.
       const next = batches.next();
       next.catch(() => {});
@@ -397,7 +397,7 @@ class Export {
         if (this.#options.direct?.databases.includes(database)) continue;
         await node.require("SELECT", database);
         const scan = (cursor: string) => node.require("SCAN", cursor, "COUNT", SCAN_COUNT);
-        for (let page: ReturnType<typeof scan> | undefined = scan("0"); page !== undefined; ) {
+        for (let page: ReturnType<typeof scan> | undefined = scan("0"); page !== undefined;) {
           const [next, found] = itemsOf(await page);
           if (this.#options.stopsAtChange && performance.now() >= checkAt) {
             if (!(await isStill(node, census))) throw new KeysChanged();

@@ -175,7 +175,7 @@ function* streamCommands(
 
 /** Yields a command for each run of entries that were delivered together. */
 function* claims(head: readonly (string | Uint8Array)[], entries: readonly PendingOfConsumer[]) {
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const { deliveredMs, deliveries } = entries[at]!;
     const ids: string[] = [];
     do ids.push(textOf(entries[at++]!.id));

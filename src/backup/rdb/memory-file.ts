@@ -16,7 +16,7 @@ export class MemoryFile implements ReadableFile, WritableFile {
   }
 
   append(bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const offset = this.size % BLOCK_BYTES;
       if (offset === 0) this.#blocks.push(new Uint8Array(BLOCK_BYTES));
       const piece = bytes.subarray(done, done + BLOCK_BYTES - offset);
@@ -48,7 +48,7 @@ export class MemoryFile implements ReadableFile, WritableFile {
 
   read(at: number, length: number): Uint8Array {
     const bytes = new Uint8Array(Math.min(length, this.size - at));
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const piece = this.#pieceAt(at + done).subarray(0, bytes.length - done);
       bytes.set(piece, done);
       done += piece.length;

@@ -62,7 +62,7 @@ class FilterScan {
     const size = sizeOf(header);
     /** The first chunk that has any bit. */
     let sample: FilterRange | undefined;
-    for (let offset = 0; offset < size; ) {
+    for (let offset = 0; offset < size;) {
       const bytes = await this.#chunk(FIRST_ITERATOR + offset);
       if (bytes.length === 0) return undefined;
       if (!isZero(bytes)) {

@@ -69,7 +69,7 @@ export function trialOf(
 async function* findValues({ file, module }: CheckedFile, suspects: readonly Suspect[]) {
   const slice = new TimeSlice();
   const reader = new KeyReader(file, { module, now: 0, yieldsEachKey: true });
-  for (let next = 0; next < suspects.length; ) {
+  for (let next = 0; next < suspects.length;) {
     const { from } = suspects[next]!;
     for (const part of reader.parts(from)) {
       if (part.is !== "key") continue;

@@ -61,7 +61,7 @@ export class PartSpool {
     if (this.#queued.length === 0) return;
     const bytes = concat(this.#queued.splice(0));
     this.#space.require(bytes.length);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       done += (await this.#file.write(bytes, done)).bytesWritten;
     }
   }

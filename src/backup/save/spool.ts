@@ -45,7 +45,7 @@ export async function openNameless(folder: string): Promise<FileHandle> {
 
 /** Fills `bytes` from a position of a file. */
 export async function readFully(file: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const { bytesRead } = await file.read(bytes, done, bytes.length - done, at + done);
     if (bytesRead === 0) throw new Error("a temporary file is truncated");
     done += bytesRead;
@@ -99,7 +99,7 @@ export class Spool {
 
   async #write(bytes: Uint8Array): Promise<void> {
     this.#space.require(bytes.length);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       done += (await this.#file.write(bytes, done)).bytesWritten;
     }
   }
@@ -121,7 +121,7 @@ export class Spool {
 
 function recordsIn({ bytes, view, length }: GrowingBytes): SpooledKey[] {
   const records: SpooledKey[] = [];
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const bodyAt = at + HEAD_BYTES + view.getUint32(at, true);
     const end = bodyAt + view.getUint32(at + 4, true);
     records.push({

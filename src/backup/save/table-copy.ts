@@ -105,7 +105,7 @@ export class TableCopy implements FeedListener {
     if (!changes.add(this)) throw noMemory();
     try {
       for (const copied of this.#databases.values()) yield* this.#scan(copied);
-      for (let before = Number.POSITIVE_INFINITY; this.#postponedCount() < before / 2; ) {
+      for (let before = Number.POSITIVE_INFINITY; this.#postponedCount() < before / 2;) {
         before = this.#postponedCount();
         this.#owed = 0;
         for (const _ of this.#copyPostponed()) {
@@ -150,7 +150,7 @@ export class TableCopy implements FeedListener {
   }
 
   changed(frames: Uint8Array): void {
-    for (let at = 0; at < frames.length; ) {
+    for (let at = 0; at < frames.length;) {
       const { type, database, length } = frameHead(frames, at);
       const copied = this.#databases.get(database);
       if (type === FRAME.write) {
@@ -165,7 +165,7 @@ export class TableCopy implements FeedListener {
   }
 
   *#scan(copied: CopiedDatabase): Generator<void, void, void> {
-    for (let cursor = this.#scanStep(copied, 0); cursor !== 0; ) {
+    for (let cursor = this.#scanStep(copied, 0); cursor !== 0;) {
       yield;
       cursor = this.#scanStep(copied, cursor);
     }

@@ -47,7 +47,7 @@ function removeRedundant(frames: Uint8Array): number {
     if (to !== runFrom && length !== runFrom) frames.copyWithin(length, runFrom, to);
     length += to - runFrom;
   };
-  for (let at = 0; at < frames.length; ) {
+  for (let at = 0; at < frames.length;) {
     const next = at + frameLength(frames, at);
     if (frames[at + FRAME_AT.type] === REDUNDANT) {
       keepRun(at);

@@ -157,7 +157,7 @@ export function archiveOfLoaded({ store, values }: LoadedData, runtime: Runtime)
 /** Returns false if a frame is malformed. */
 function takeFrames(attempt: Attempt, frames: Uint8Array): boolean {
   let runFrom = 0;
-  for (let at = 0; at < frames.length; ) {
+  for (let at = 0; at < frames.length;) {
     const left = frames.length - at;
     const length = left < FRAME_BYTES.header ? 0 : u32At(frames, at);
     if (length < FRAME_BYTES.header || length > left) return false;

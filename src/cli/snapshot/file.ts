@@ -119,7 +119,7 @@ export class SnapshotWriter {
   }
 
   #write(bytes: Uint8Array, at: number): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       done += writeSync(this.#file, bytes, done, bytes.length - done, at + done);
     }
   }
@@ -215,7 +215,7 @@ export class SnapshotReader implements StreamSource {
 
   *#pieces(start: number, length: number): Generator<Uint8Array> {
     const opener = this.#codec.openSnapshot(this.#opening);
-    for (let at = start; at < start + length; ) {
+    for (let at = start; at < start + length;) {
       const bytes = this.#read(at, Math.min(READ_BYTES, start + length - at));
       yield* this.#reading(() => opener.push(bytes));
       at += bytes.length;
@@ -226,7 +226,7 @@ export class SnapshotReader implements StreamSource {
   /** Reads exactly `length` bytes, or throws if the file is truncated. */
   #read(at: number, length: number): Buffer {
     const bytes = Buffer.allocUnsafeSlow(length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const count = readSync(this.#file, bytes, done, length - done, at + done);
       if (count === 0) throw this.#broken("it is truncated");
       done += count;

@@ -34,7 +34,7 @@ export const STEP_BITS = 4 * 1024 * 1024;
 
 /** Splits a range into one part per step. */
 export function* partsOf({ first, last }: Range): Generator<Range, void, void> {
-  for (let from = first; from <= last; ) {
+  for (let from = first; from <= last;) {
     const to = Math.min(last, (Math.floor(from / STEP_BITS) + 1) * STEP_BITS - 1);
     yield { first: from, last: to };
     from = to + 1;

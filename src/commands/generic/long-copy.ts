@@ -95,7 +95,7 @@ export class LongCopy implements LongWork {
     const store = this.#store;
     const types = store.types;
     for (const tree of isSorted ? ([0, 1] as const) : ([0] as const)) {
-      for (let rank = 0; rank < held.size; ) {
+      for (let rank = 0; rank < held.size;) {
         if (!store.makeRoom(STEP_BYTES)) throw store.outOfMemory();
         if (this.#stamp() !== stamp || !held.open()) return false;
         if (rank === 0) trees[tree] = types.copyNodes(tree) >>> 0;

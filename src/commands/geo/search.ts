@@ -125,7 +125,7 @@ function* find(
   for (const cell of cellsOver(area)) {
     const range = scoresOf(cell);
     const end = store.types.collectionBelow(range[1]) >>> 0;
-    for (let rank = store.types.collectionBelow(range[0]) >>> 0; rank < end; ) {
+    for (let rank = store.types.collectionBelow(range[0]) >>> 0; rank < end;) {
       const some = Math.min(step - examined, end - rank);
       elements.readAs(rank, some, collect);
       rank += some;

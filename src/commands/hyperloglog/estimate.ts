@@ -18,7 +18,7 @@ export function estimate(counts: readonly number[]): number {
 function sigma(part: number): number {
   if (part === 1) return Number.POSITIVE_INFINITY;
   let [x, y, z] = [part, 1, part];
-  for (let before = Number.NaN; before !== z; ) {
+  for (let before = Number.NaN; before !== z;) {
     x *= x;
     before = z;
     z += x * y;
@@ -30,7 +30,7 @@ function sigma(part: number): number {
 function tau(part: number): number {
   if (part === 0 || part === 1) return 0;
   let [x, y, z] = [part, 1, 1 - part];
-  for (let before = Number.NaN; before !== z; ) {
+  for (let before = Number.NaN; before !== z;) {
     x = Math.sqrt(x);
     before = z;
     y *= 0.5;

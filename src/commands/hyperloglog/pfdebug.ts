@@ -52,7 +52,7 @@ const SUBCOMMANDS: Readonly<Record<string, (call: Call, sketch: Sketch) => void>
   decode({ reply }, { bytes, isDense }) {
     if (isDense) throw new CommandError("ERR HLL encoding is not sparse");
     const runs: string[] = [];
-    for (let at = HYPERLOGLOG.headerBytes; at < bytes.length; ) {
+    for (let at = HYPERLOGLOG.headerBytes; at < bytes.length;) {
       const run = readRun(bytes, at);
       const zeros = run.bytes === 2 ? "Z" : "z";
       runs.push(run.value === 0 ? `${zeros}:${run.length}` : `v:${run.value},${run.length}`);

@@ -177,7 +177,7 @@ export class Sketch {
   /** Visits the runs of a sparse sketch. Throws like registers(). */
   forEachRun(visit: (value: number, index: number, length: number) => void): void {
     let index = 0;
-    for (let at = HYPERLOGLOG.headerBytes; at < this.#bytes.length; ) {
+    for (let at = HYPERLOGLOG.headerBytes; at < this.#bytes.length;) {
       const { value, length, bytes } = readRun(this.#bytes, at);
       if (index + length > REGISTERS) throw corrupted();
       visit(value, index, length);

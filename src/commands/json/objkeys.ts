@@ -19,7 +19,7 @@ export const jsonObjkeys: Command = {
       withoutMatch: () => reply.null(),
       each({ text, start }) {
         reply.array(countChildren(text, start));
-        for (const member = new Children(text, start); member.next(); ) {
+        for (const member = new Children(text, start); member.next();) {
           reply.bulk(stringBytes(text, member.name));
         }
       },

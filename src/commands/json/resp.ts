@@ -37,7 +37,7 @@ function replyValue(reply: Reply, value: JsonValue, budget: WorkBudget): void {
     const isObject = type === "object";
     reply.array(1 + countChildren(text, value.start) * (isObject ? 2 : 1));
     reply.simple(isObject ? "{" : "[");
-    for (const child = new Children(text, value.start); child.next(); ) {
+    for (const child = new Children(text, value.start); child.next();) {
       if (isObject) reply.bulk(stringBytes(text, child.name));
       replyValue(reply, valueAt(text, child), budget);
     }

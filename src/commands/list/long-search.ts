@@ -57,7 +57,7 @@ export function* ranksOf(keys: CommandKeys, search: Search): Computation<number[
   const ranks: number[] = [];
   const most = Math.min(search.most, size);
   let passed = search.passed;
-  for (let looked = 0; looked < most; ) {
+  for (let looked = 0; looked < most;) {
     const types = openAgain(keys, size);
     const { pointer, length } = keys.store.place(element);
     const end = Math.min(most, looked + STEP_ELEMENTS);

@@ -49,7 +49,7 @@ export function findRange(
   id: StreamId,
 ): DeliveredRange | undefined {
   let low = 0;
-  for (let high = ranges.length; low < high; ) {
+  for (let high = ranges.length; low < high;) {
     const middle = (low + high) >> 1;
     const range = ranges[middle]!;
     if (range.writer < writer || (range.writer === writer && range.last < id)) low = middle + 1;

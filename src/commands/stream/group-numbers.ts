@@ -38,7 +38,7 @@ const ORPHAN_GRACE_MS = 600_000;
 export function removeOrphans(stream: StreamValue, used: ReadonlySet<number>): void {
   const orphans = new Set<number>();
   for (const type of OWNED) {
-    for (let from = 0; from < 2 ** 32; ) {
+    for (let from = 0; from < 2 ** 32;) {
       const [name] = stream.names(stream.rank(type + numbered(from)), 1);
       if (name === undefined || !name.startsWith(type)) break;
       const number = numberIn(name, type.length);

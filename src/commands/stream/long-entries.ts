@@ -65,7 +65,7 @@ export class LongEntries implements LongWork {
         head.bulk(key);
         head.array(count);
         this.#found.encoded(head.view());
-        for (let done = 0; done < count; ) {
+        for (let done = 0; done < count;) {
           if (!held.open()) {
             this.#found.clear();
             this.#runAgain(reply);

@@ -163,7 +163,7 @@ export class Progress {
     const ids: StreamId[] = [];
     const end = stream.rankAfter(this.lastId);
     const checked = lowered(this.#checked, this.#start, stream.mergedFrom(false));
-    for (let rank = stream.rankAfter(checked); rank < end && ids.length < count; ) {
+    for (let rank = stream.rankAfter(checked); rank < end && ids.length < count;) {
       const id = stream.idAt(rank);
       const writer = stream.writerAt(rank);
       const range = findRange(this.#ranges, writer, id);

@@ -131,7 +131,7 @@ function trim(call: Call, { policy, maxLength = 0, minId, limit }: Options): num
   const isReferenced = referencesOf(policy === "acked" ? groups : []);
   let removed = 0;
   // Entries that have to stay are skipped, and the trim continues after them.
-  for (let skipped = 0; removed < limit && stream.length > Math.max(maxLength, skipped); ) {
+  for (let skipped = 0; removed < limit && stream.length > Math.max(maxLength, skipped);) {
     const id = stream.names(stream.rank(FIRST_ID) + skipped, 1)[0]!;
     if (minId !== undefined && id >= minId) break;
     if (isReferenced(id)) {

@@ -2,8 +2,7 @@
 
 /** The words of a line, or the reason why the line is invalid. */
 export type SplitLine =
-  | { readonly words: readonly string[] }
-  | { readonly fault: string; readonly column: number };
+  { readonly words: readonly string[] } | { readonly fault: string; readonly column: number };
 
 const SPACE = /[\s\u200b\u2060]/;
 

@@ -19,7 +19,7 @@ export async function readBody(
   const reader = request.body.getReader();
   const chunks: Uint8Array[] = [];
   try {
-    for (let length = 0; length <= maxBytes; ) {
+    for (let length = 0; length <= maxBytes;) {
       if (charge !== undefined) await charge(length);
       const { done, value } = await reader.read();
       if (done) return concat(chunks);

@@ -38,7 +38,7 @@ export class LongJsonString implements StringParts<WrittenReply> {
   }
 
   add(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + SLICE_BYTES - this.#length);
       this.#slice.set(part, this.#length);
       this.#length += part.length;

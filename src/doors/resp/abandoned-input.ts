@@ -20,7 +20,7 @@ export function refuseAbandoned(
   const bytes = joined(input);
   const walker = new RequestWalker(bytes);
   let count = 0;
-  for (let at = 0; at < bytes.length && count < MAX_REPLIES; ) {
+  for (let at = 0; at < bytes.length && count < MAX_REPLIES;) {
     at = walker.endOf(at);
     if (at < 0) break;
     // An empty line has no reply.

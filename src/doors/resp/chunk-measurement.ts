@@ -77,7 +77,7 @@ export class ChunkMeasurement extends ReplyMeasurement {
     let [index, partStart, at, copied] = [0, 0, 0, 0];
     for (const { start, end } of spans) {
       if (start !== at) parts.push({ length: start - at });
-      for (at = start; at < end; ) {
+      for (at = start; at < end;) {
         while (at >= partStart + input[index]!.length) partStart += input[index++]!.length;
         const piece = input[index]!.subarray(at - partStart, end - partStart);
         copy.set(piece, copied);

@@ -62,7 +62,7 @@ export class ChunkRequests {
     const spans: Span[] = [];
     let start = 0;
     let limit = limitBytes;
-    for (this.#at = 0; this.#at < this.#length && this.#at < limit; ) {
+    for (this.#at = 0; this.#at < this.#length && this.#at < limit;) {
       const isInline = this.#byte(this.#at) !== STAR;
       if (isInline) this.#parseInline([], 0);
       const count = isInline ? 0 : this.#number();
@@ -131,7 +131,7 @@ export class ChunkRequests {
     let count = 0;
     for (let byte = SPACE; byte !== LF; this.#at++) {
       const start = this.#at;
-      for (byte = this.#byte(start); byte > SPACE; ) byte = this.#byte(++this.#at);
+      for (byte = this.#byte(start); byte > SPACE;) byte = this.#byte(++this.#at);
       if (this.#at !== start && count++ < most) words.push({ start, end: this.#at });
     }
     return count;

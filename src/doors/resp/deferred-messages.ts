@@ -83,7 +83,7 @@ export class DeferredMessages {
     const counter = this.#counter;
     const parts: Uint8Array[] = [];
     let from = 0;
-    for (let at = 0; !this.isDone; ) {
+    for (let at = 0; !this.isDone;) {
       if (this.isDue) {
         parts.push(output.subarray(from, at), this.#publishNext());
         from = at;

@@ -90,7 +90,7 @@ export class MessageFinder {
 
   /** Checks without decoding names whether a request other than the last looks like a message. */
   #mayHaveMessage(requests: RequestWalker, length: number): boolean {
-    for (let at = 0; this.#budget > 0; ) {
+    for (let at = 0; this.#budget > 0;) {
       this.#budget--;
       at = requests.endOf(at);
       if (at < 0 || at === length) break;

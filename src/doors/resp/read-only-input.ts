@@ -11,7 +11,7 @@ export function isReadOnlyInput(
     return name === "ping" || (flags.includes("readonly") && !flags.includes("blocking"));
   };
   const walker = new RequestWalker(bytes);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     at = walker.endOf(at);
     if (at < 0 || !walker.isNamed(isRead)) return false;
   }

@@ -43,7 +43,7 @@ export class SkippedReplies {
     /** The offset after the last request whose reply is discarded. */
     let done = 0;
     let count = 0;
-    for (let at = 0; discards.length - count < MAX_GAP; ) {
+    for (let at = 0; discards.length - count < MAX_GAP;) {
       const start = at === 0 ? 0 : at + skipLengthAt(bytes, data, at);
       const end = requests.endOf(start);
       if (end < 0 || !requests.isNamed(isPlain)) break;
@@ -95,7 +95,7 @@ export class SkippedReplies {
     const counter = this.#counter;
     const kept: Uint8Array[] = [];
     let from = 0;
-    for (let at = 0; at < output.length && !this.isDone; ) {
+    for (let at = 0; at < output.length && !this.isDone;) {
       if (!counter.isWithinReply) this.#isInPush = output[at] === PUSH;
       const end = counter.advance(output, at, counter.count + 1);
       if (!this.#isInPush) {

@@ -79,7 +79,7 @@ export class GroupStore {
   /** Returns the full names of all persisted groups. */
   static async namesIn(persistence: Persistence): Promise<readonly string[]> {
     const names: string[] = [];
-    for (let from = Uint8Array.of(AREA.groups); ; ) {
+    for (let from = Uint8Array.of(AREA.groups); ;) {
       const [entry] = await persistence.scan(from, Uint8Array.of(AREA.groups + 1), { entries: 1 });
       if (entry === undefined) return names;
       const end = 2 + entry.key[1]!;

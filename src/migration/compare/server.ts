@@ -129,7 +129,7 @@ export class Server {
   async *scan(count: number, pattern?: string): AsyncGenerator<readonly RespValue[]> {
     const match = pattern === undefined ? [] : ["MATCH", pattern];
     const ask = (cursor: string) => this.require("SCAN", cursor, "COUNT", count, ...match);
-    for (let page: Promise<RespValue> | undefined = ask("0"); page !== undefined; ) {
+    for (let page: Promise<RespValue> | undefined = ask("0"); page !== undefined;) {
       const [next, keys] = itemsOf(await page);
       if (keys?.type !== "array")
         throw new CompareError(`${this.at} sent an invalid reply to SCAN`);

@@ -117,7 +117,7 @@ export class StateReader {
   }
 
   async #readBatches(wanted: Wanted[], states: States, horizon: number): Promise<Wanted[]> {
-    for (let left = wanted; left.length > 0; ) {
+    for (let left = wanted; left.length > 0;) {
       const items = await this.#itemsOf("MDUMP", left);
       const omitted = left.filter(({ at }, index) => {
         const item = items?.[index];

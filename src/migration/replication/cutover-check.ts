@@ -216,7 +216,7 @@ export class CutoverCheck implements WriteListener {
     this.#sides[1].isShifted = this.#parts.shift !== undefined;
     this.#noteClocks();
     await this.#compareAll();
-    for (let before = Number.POSITIVE_INFINITY; ; ) {
+    for (let before = Number.POSITIVE_INFINITY; ;) {
       const { size } = this.#open;
       if (size <= FEW_KEYS || size >= 0.9 * before) break;
       before = size;

@@ -159,7 +159,7 @@ export class CommandDigest {
 
   #addChunk(offset: number, chunk: Uint8Array): void {
     const block = this.#block!;
-    for (let at = 0; at < chunk.length && offset >= 0; ) {
+    for (let at = 0; at < chunk.length && offset >= 0;) {
       const number = Math.floor((offset + at) / FILTER.blockBytes);
       if (number !== block.number) this.#addBlock();
       block.number = number;

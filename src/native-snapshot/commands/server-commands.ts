@@ -65,7 +65,7 @@ export class ServerCommands implements StreamSource {
     try {
       for (const database of isInRing ? [0] : await reading.databases()) {
         if (database !== 0) await reading.ask([["SELECT", database]]);
-        for (let cursor = "0"; ; ) {
+        for (let cursor = "0"; ;) {
           const [scan] = await reading.ask([["SCAN", cursor, "COUNT", SCAN_COUNT]]);
           const [next, keys] = itemsOf(scan);
           for await (const { key, batches } of reading.keys(itemsOf(keys).map(bytesOf))) {

@@ -16,7 +16,7 @@ export function repairStamps(frame: Uint8Array): boolean {
   const { value, stamp, node } = write;
   const data = view(value);
   let isRepaired = false;
-  for (let at: number = STATE_AT.elements; at + STATE_ELEMENT_AT.name <= value.length; ) {
+  for (let at: number = STATE_AT.elements; at + STATE_ELEMENT_AT.name <= value.length;) {
     const own = data.getBigUint64(at, true);
     const isNewer =
       own > stamp || (own === stamp && data.getUint16(at + STATE_ELEMENT_AT.node, true) > node);

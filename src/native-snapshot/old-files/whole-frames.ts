@@ -60,7 +60,7 @@ function* dividedOperations(value: Uint8Array): Generator<Uint8Array[]> {
 
 /** Yields the pieces of consecutive operations. A long run of a list becomes several runs. */
 function* operationsOf(value: Uint8Array): Generator<Uint8Array[]> {
-  for (let at: number = ELEMENT_BYTES.head; at < value.length; ) {
+  for (let at: number = ELEMENT_BYTES.head; at < value.length;) {
     const start = at;
     // Only the runs of a list have been validated. The kernel refuses a run in any other type.
     if (value[at] !== ELEMENT.run || value[0] !== KIND.list) {
@@ -75,7 +75,7 @@ function* operationsOf(value: Uint8Array): Generator<Uint8Array[]> {
     }
     let from = view(value).getBigUint64(at + LIST_RUN_AT.from, true);
     at += ELEMENT_BYTES.run;
-    for (let left = u32At(value, start + LIST_RUN_AT.count); left > 0; ) {
+    for (let left = u32At(value, start + LIST_RUN_AT.count); left > 0;) {
       const first = at;
       let count = 0;
       for (; count < left && at - first < TURN_BYTES; count++) at += 4 + u32At(value, at);

@@ -20,7 +20,7 @@ export function* chunkCommands(
   yield ["BF.LOADCHUNK", key, String(FIRST_ITERATOR), encodeHeaderChunk(header)];
   for (const { offset, bytes } of joinedRanges({ [Symbol.iterator]: () => rest }, idOf(value))) {
     // A chunk cannot span layers, and a block can extend beyond the last layer.
-    for (let at = 0; restOfLayer(header, offset + at) > 0; ) {
+    for (let at = 0; restOfLayer(header, offset + at) > 0;) {
       const chunk = bytes.subarray(at, at + restOfLayer(header, offset + at));
       at += chunk.length;
       yield ["BF.LOADCHUNK", key, String(FIRST_ITERATOR + offset + at), chunk];

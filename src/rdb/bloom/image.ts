@@ -64,7 +64,7 @@ export class FilterImage {
 
   /** Copies the parts of a chunk that have any bit. */
   addChunk({ offset, bytes }: FilterRange): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const within = (offset + at) % FILTER.blockBytes;
       const number = (offset + at - within) / FILTER.blockBytes;
       const part = bytes.subarray(at, at + FILTER.blockBytes - within);

@@ -86,7 +86,7 @@ function* inBlocks(layers: readonly LongString[]): Generator<Uint8Array> {
   let filled = 0;
   for (const layer of layers) {
     for (const piece of layer.pieces()) {
-      for (let at = 0; at < piece.length; ) {
+      for (let at = 0; at < piece.length;) {
         const part = piece.subarray(at, at + block.length - filled);
         block.set(part, filled);
         at += part.length;

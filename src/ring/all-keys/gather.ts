@@ -236,7 +236,7 @@ export class Gather {
     let next = isSame ? place!.local : 0;
     const keys = new Map<string, Uint8Array>();
     // A witness rarely has a key to report, so the call goes on to the next stop if it has finished.
-    for (let goesOn = true; goesOn && at !== undefined; ) {
+    for (let goesOn = true; goesOn && at !== undefined;) {
       const step = await this.#pageOf(listing, at, deadline, { ...request, cursor: next });
       for (const key of step.keys) if (share?.(key) !== false) keys.set(latin1(key), key);
       next = step.next;
@@ -306,7 +306,7 @@ export class Gather {
     const { port } = this.#context;
     const { level, database } = options;
     if (!needsWitnesses(port.sets, level)) return run({ options, witnesses: undefined });
-    for (const failed = new Set<Member>(); ; ) {
+    for (const failed = new Set<Member>(); ;) {
       const witnesses = new Witnesses({
         level,
         self: port.topology.self,

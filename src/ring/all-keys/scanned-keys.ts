@@ -49,7 +49,7 @@ export class ScannedKeys implements KeyTeller {
   /** Scans from a random cursor, and returns a random key from the first non-empty page. */
   async random(_database: number, told: ToldKeys): Promise<Uint8Array | undefined> {
     let next = this.#parts.randomBelow(MAX_CURSOR);
-    for (let hasWrapped = false; ; ) {
+    for (let hasWrapped = false; ;) {
       const step = await this.#scan(next, ["COUNT", STEP_KEYS], told);
       const { length } = step.keys;
       if (length !== 0) return step.keys[this.#parts.randomBelow(length)];

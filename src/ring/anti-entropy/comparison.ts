@@ -231,7 +231,7 @@ export class Comparison {
     // A longer sketch would be larger than the leaves that it describes.
     const most = Math.min(MAX_SYMBOLS, 2 ** (bits - 1));
     let own = sums;
-    for (let symbols = first; ; ) {
+    for (let symbols = first; ;) {
       const length = symbols.length / SYMBOL_BYTES;
       const difference = sketchOfLeaves(own, bits, length).difference(symbols);
       if (difference !== undefined) {
@@ -311,7 +311,7 @@ export class Comparison {
         large.set(`${write.database} ${latin1(write.key)}`, write);
       }
     }
-    for (const keys = [...large.values()]; keys.length > 0; ) {
+    for (const keys = [...large.values()]; keys.length > 0;) {
       const some = keys.splice(0, PARALLEL_KEYS);
       const outcomes = some.map(({ database, key }) => this.#parts.reconcile!(database, key));
       for (const outcome of await Promise.all(outcomes)) {

@@ -89,7 +89,7 @@ export class KeyState {
     const sketch = new Sketch(symbols);
     const options = { until: stamp, horizon, maxBytes: WORDS_BYTES, asWords: true };
     let count = 0;
-    for (let slice = this.#scan(FIRST_SLICE, options); slice !== undefined; ) {
+    for (let slice = this.#scan(FIRST_SLICE, options); slice !== undefined;) {
       const words = new Int32Array(slice.bytes.buffer, 0, slice.bytes.length / 4);
       for (let i = 0; i < words.length; i += 2) sketch.add(words[i]!, words[i + 1]!);
       count += words.length / 2;

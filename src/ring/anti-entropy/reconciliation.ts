@@ -119,7 +119,7 @@ class Asker {
     const needed = Math.ceil(SYMBOLS_PER_DIFFERENCE * Math.abs(count - answer.size));
     let symbols = answer.payload;
     let difference: Difference | undefined;
-    for (let end = FIRST_SYMBOLS; ; ) {
+    for (let end = FIRST_SYMBOLS; ;) {
       if (symbols.length !== end * SYMBOL_BYTES) throw malformedKeyMessage();
       const decoding = sketch.differenceInSteps(symbols);
       let step = decoding.next();

@@ -110,7 +110,7 @@ export class Sketch {
   #apply(low: number, high: number, check: number, count: number, touched?: number[]): void {
     const { length } = this;
     let state = check ^ high;
-    for (let i = 0; i < length; ) {
+    for (let i = 0; i < length;) {
       this.#low[i]! ^= low;
       this.#high[i]! ^= high;
       this.#check[i]! ^= check;

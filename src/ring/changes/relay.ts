@@ -397,7 +397,7 @@ export class ChangeRelay {
     if ((hasGap || source.takesOver) && this.#isTeller(source.member)) streams.missed();
     source.takesOver = false;
     const told: Uint8Array[] = [];
-    for (let at = 0; at < frames.length; ) {
+    for (let at = 0; at < frames.length;) {
       const frame = frames.subarray(at, at + frameLength(frames, at));
       at += frame.length;
       this.#reports?.report(frame, source.member);

@@ -64,7 +64,7 @@ export class ChangeServer {
 function answerOf(reader: ChangeReader): ChangesResponse {
   const frames: Uint8Array[] = [];
   let hasGap = false;
-  for (let bytes = 0; bytes < ENOUGH_BYTES; ) {
+  for (let bytes = 0; bytes < ENOUGH_BYTES;) {
     const next = reader.next();
     if (next === undefined) break;
     if (next === "gap") {

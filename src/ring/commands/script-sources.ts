@@ -17,7 +17,7 @@ export function cacheSource(store: EmbeddedStore, words: readonly Uint8Array[]):
 
 /** Calls cacheSource() for each request of a run. */
 export function cacheSourcesOfRun(store: EmbeddedStore, requests: Uint8Array): void {
-  for (let at = 0; at < requests.length; ) {
+  for (let at = 0; at < requests.length;) {
     const words = requestWords(requests.subarray(at));
     cacheSource(store, words);
     const last = words.at(-1)!;

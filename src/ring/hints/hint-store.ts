@@ -100,7 +100,7 @@ export class HintStore {
     const { persistence } = this.#parts;
     const [first, to] = hintsOf();
     const byName = new Map(this.#owners.map((owner) => [owner.name, owner]));
-    for (let from = first; ; ) {
+    for (let from = first; ;) {
       const entries = await persistence.scan(from, to, { bytes: LOADED_BYTES });
       const last = entries.at(-1);
       if (last === undefined) return;

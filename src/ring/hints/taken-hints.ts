@@ -92,7 +92,7 @@ function sortOut(frames: Uint8Array): {
   const parts: Uint8Array[] = [];
   const spread: Uint8Array[] = [];
   let kept = 0;
-  for (let at = 0; at + FRAME_BYTES.header <= frames.length; ) {
+  for (let at = 0; at + FRAME_BYTES.header <= frames.length;) {
     const { length, type, flags } = frameHead(frames, at);
     if (length < FRAME_BYTES.header || at + length > frames.length) {
       return { writes: frames, spread };

@@ -259,7 +259,7 @@ export class RingGroupLinks implements GroupLinks {
 /** Divides a frame that is too long for a link. The new frames have space for their headers. */
 function framePerPacket(frame: Uint8Array): Uint8Array[] {
   const frames = [];
-  for (const reader = new FieldReader(frame.subarray(FRAME_BYTES.request)); !reader.isAtEnd; ) {
+  for (const reader = new FieldReader(frame.subarray(FRAME_BYTES.request)); !reader.isAtEnd;) {
     const writer = new FieldWriter();
     writer.skip(FRAME_BYTES.request);
     frames.push(writer.text(reader.text()).bytes(reader.bytes()).done());

@@ -59,7 +59,7 @@ export function executedFrames(
 /** Packs consecutive frames. A FLOOR frame is sent by itself. */
 function pack(frames: Uint8Array, header: ExecutedHeader, maxBytes: number): Uint8Array[] {
   const packed: Uint8Array[] = [];
-  for (let start = 0; start < frames.length; ) {
+  for (let start = 0; start < frames.length;) {
     let end = start + frameLength(frames, start);
     let count = 1;
     const isFloor = frames[start + FRAME_AT.type] === FRAME.floor;

@@ -228,7 +228,7 @@ export class VotedRecord<T> {
     const { ring, runtime } = this.#parts;
     const id = toHex(runtime.randomBytes(8));
     let wasSent = false;
-    for (let highest = this.#promised; ; ) {
+    for (let highest = this.#promised; ;) {
       const { members, self } = ring.topology;
       const round = Math.floor(highest / BALLOTS_PER_ROUND) + 1;
       const ballot = round * BALLOTS_PER_ROUND + members.indexOf(self);

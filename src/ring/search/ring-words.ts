@@ -100,7 +100,7 @@ export class RingWords {
     const unsaved = new Set(this.#records.all.filter(isWordRecord).map(({ name }) => name));
     this.#unsaved = unsaved;
     const end = Uint8Array.of(AREA.indexes + 1);
-    for (let last = ""; ; ) {
+    for (let last = ""; ;) {
       const page = await persistence.scan(keyOf(`${last}\0`), end, { entries: LOADED_PER_PAGE });
       if (page.length === 0) return;
       for (const { key, value } of page) {

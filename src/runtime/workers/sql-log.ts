@@ -129,7 +129,7 @@ export class SqlLog {
       length = 0;
     };
     const append = (bytes: Uint8Array) => {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         if (length === ROW_BYTES) putParts();
         const part = bytes.slice(at, at + ROW_BYTES - length);
         parts.push(part);

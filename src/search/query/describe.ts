@@ -7,8 +7,7 @@ import type { NumericNode, Query, QueryNode, Term, TextNode } from "./tree.ts";
 
 /** A line, or a block of lines. */
 type Outline =
-  | ByteString
-  | { readonly head: ByteString; readonly body: Outline[]; readonly tail: ByteString };
+  ByteString | { readonly head: ByteString; readonly body: Outline[]; readonly tail: ByteString };
 
 /** Returns the lines that describe a query. */
 export function describeQuery(

@@ -55,7 +55,7 @@ export class DirtyKeys {
     const { types, memory } = this.#store;
     const length = types.dirtyLength() >>> 0;
     const start = length === 0 ? 0 : types.dirtyTake() >>> 0;
-    for (let at = start; at < start + length; ) {
+    for (let at = start; at < start + length;) {
       const keyLength = memory.data.getUint32(at, true);
       at += LENGTH_BYTES;
       this.#deliverKey(memory.bytes[at]!, latin1(memory.bytes, at + 1, keyLength));

@@ -91,7 +91,7 @@ export function* coveredKeys(
   definition: IndexDefinition,
 ): Generator<ByteString[], void, void> {
   const passes = documentFilter(definition);
-  for (const scan = new PrefixScan(store, database, definition); !scan.isDone; ) {
+  for (const scan = new PrefixScan(store, database, definition); !scan.isDone;) {
     yield scan.next().filter((key) => {
       const document = readDocument(store, database, key);
       return document?.kind === definition.on && passes(key, document);

@@ -170,7 +170,7 @@ export class LiveIndex implements KeyFollower {
   /** Indexes a few dirty keys, and returns their number. */
   update(): number {
     const before = this.#dirty.size;
-    for (let bytes = this.#resume(); bytes < STEP_BYTES && this.#dirty.size !== 0; ) {
+    for (let bytes = this.#resume(); bytes < STEP_BYTES && this.#dirty.size !== 0;) {
       const key = this.#oldest.next().value!;
       this.#dirty.delete(key);
       bytes += this.#indexKey(key);
@@ -193,7 +193,7 @@ export class LiveIndex implements KeyFollower {
   build(): boolean {
     if (this.#scan === undefined || this.isDeferred || !this.#table.mayBuild(this)) return false;
     if (this.#scanned.length === 0) this.#scanned = this.#scan.next();
-    for (let bytes = this.#resume(); bytes < STEP_BYTES && this.#scanned.length !== 0; ) {
+    for (let bytes = this.#resume(); bytes < STEP_BYTES && this.#scanned.length !== 0;) {
       bytes += this.#indexKey(this.#scanned.pop()!);
     }
     if (this.#scanned.length === 0 && this.#scan.isDone) this.#scan = undefined;

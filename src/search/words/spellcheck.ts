@@ -23,7 +23,7 @@ export function* spellcheck(context: SearchContext): Work<void> {
   const options = defaultQueryOptions(context.settings);
   const dictionaries = { INCLUDE: new Set<ByteString>(), EXCLUDE: new Set<ByteString>() };
   let distance = 1;
-  for (const words = new WordReader(context.words, 3); !words.done; ) {
+  for (const words = new WordReader(context.words, 3); !words.done;) {
     const keyword = words.keyword();
     if (keyword === "DISTANCE") distance = words.integer(keyword, 1, MAX_DISTANCE);
     else if (keyword === "TERMS") {

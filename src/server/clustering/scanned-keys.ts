@@ -31,7 +31,7 @@ export async function* scannedKeys({
 /** Returns all bulk strings in a reply, flattening nested arrays. */
 function bulksIn(reply: Uint8Array): Uint8Array[] {
   const found: Uint8Array[] = [];
-  for (let at = 0; at < reply.length; ) {
+  for (let at = 0; at < reply.length;) {
     const end = reply.indexOf(CR, at);
     const line = latin1(reply.subarray(at, end));
     at = end + 2;

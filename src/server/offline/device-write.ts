@@ -48,7 +48,7 @@ export function runDeviceWrite(call: SessionCall): LaterReply | undefined {
 function splitCommands(call: SessionCall): Arguments[] {
   const { args, host } = call;
   const commands: Arguments[] = [];
-  for (let at = FIRST_COMMAND; at < args.length; ) {
+  for (let at = FIRST_COMMAND; at < args.length;) {
     const count = readCount(call, at++, "the number of a command's arguments", 1);
     if (at + count > args.length) throw syntaxError();
     commands.push(new Arguments(host.store.memory).point(args.address + at * 8, count));

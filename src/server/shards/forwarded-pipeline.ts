@@ -83,7 +83,7 @@ export class ForwardedPipeline implements RestOfReply {
     const pieces: Uint8Array[] = [];
     /** The answers whose last bytes are among the pieces. */
     const finished: Uint8Array[] = [];
-    for (let bytes = 0; this.#next < length && bytes < PART_BYTES && !this.#isAbandoned; ) {
+    for (let bytes = 0; this.#next < length && bytes < PART_BYTES && !this.#isAbandoned;) {
       const source = this.#sources[this.#next]!;
       if (source instanceof Uint8Array) {
         markRefusal(this.#caller.origin, source);

@@ -41,7 +41,7 @@ export class ForwardedWait {
   async #run(first: Call): LaterReply {
     const { router, clients } = this.#parts;
     let call = first;
-    for (let attempts: Attempts | undefined = FIRST_ATTEMPT; ; ) {
+    for (let attempts: Attempts | undefined = FIRST_ATTEMPT; ;) {
       const shard = router.shardFor(call.slot);
       const exchange = router.open(shard, call, attempts);
       this.#exchange = exchange;

@@ -92,7 +92,7 @@ export class Router {
   /** Runs a call in the shard of its slot. Resolves to the result or an error reply. */
   async call(call: Call): Promise<Uint8Array> {
     let lostAt: string | undefined;
-    for (let attempts: Attempts | undefined = FIRST_ATTEMPT; ; ) {
+    for (let attempts: Attempts | undefined = FIRST_ATTEMPT; ;) {
       const shard = this.shardFor(call.slot);
       const exchange = this.open(shard, call, attempts);
       const answer = await exchange.next();

@@ -128,7 +128,7 @@ export class ServedRequests implements SessionClient {
 
   /** Collects a deferred reply. A long one is sent in parts, as fast as the caller takes them. */
   async #write(later: LaterReply): Promise<void> {
-    for (let next = later; ; ) {
+    for (let next = later; ;) {
       const write: LateWrite = await next;
       const writer = new RespWriter();
       writer.protocol = this.protocol;

@@ -176,7 +176,7 @@ export class ShardChanges {
   async #poll(number: number, source: Source, followed: readonly FollowedKeys[]): Promise<void> {
     const { router, runtime } = this.#parts;
     const { round } = source;
-    for (let failures = 0; source.round === round; ) {
+    for (let failures = 0; source.round === round;) {
       const shard = router.map.all[number]!;
       const body = encodeChangesRequest({ from: source.position, followed });
       const whole = wholeOf(shard);
@@ -206,7 +206,7 @@ export class ShardChanges {
     source.isAnswering = true;
     source.isLate = false;
     let from = 0;
-    for (let at = 0; at < frames.length; ) {
+    for (let at = 0; at < frames.length;) {
       const end = at + frameLength(frames, at);
       // "flushed" would also stand for the keys of other shards, which may have been written since.
       if (readChange(frames.subarray(at, end)).kind === "flushed") {

@@ -135,7 +135,7 @@ export class ShardSource implements SearchSource {
     timeoutMs: number | undefined,
     work: (partitions: Partitions) => Work<Result>,
   ): Work<Result> {
-    for (let attempts: Attempts | undefined = FIRST_ATTEMPT; ; ) {
+    for (let attempts: Attempts | undefined = FIRST_ATTEMPT; ;) {
       try {
         const deadline = new Deadline(this.#runtime, timeoutMs);
         return yield* deadline.limit(work(this.#partitions(index, timeoutMs, deadline, attempts)));

@@ -38,7 +38,7 @@ export function logOf({ timings: { logs } }: CommandHost, words: readonly string
 /** Returns the encoded keys and values of a map in either protocol. */
 function pairsOf(map: Uint8Array): [Uint8Array, Uint8Array][] {
   const pairs: [Uint8Array, Uint8Array][] = [];
-  for (let at = map.indexOf(LF) + 1; at < map.length; ) {
+  for (let at = map.indexOf(LF) + 1; at < map.length;) {
     const middle = itemEnd(map, at);
     const end = itemEnd(map, middle);
     pairs.push([map.subarray(at, middle), map.subarray(middle, end)]);

@@ -128,7 +128,7 @@ export function earliestSettled<W extends Settling>(writes: readonly W[]): Map<W
   return new Map(
     writes.map((write) => {
       const earliest = [...write.settledMs];
-      for (let isChanged = true; isChanged; ) {
+      for (let isChanged = true; isChanged;) {
         isChanged = false;
         for (const at of datacenters) {
           const after = seen[at]!.settledOfThoseAfter(earliest[at]!);

@@ -64,7 +64,7 @@ export function drawFaults(random: Random, around: FaultSurroundings): Fault[] {
     if (!(around.kinds?.includes(kind) ?? isDrawn)) continue;
     const perSecond = own.between(0.1, 1) * MOST_PER_SECOND[kind] * (around.intensity ?? 1);
     const meanMs = 1000 / perSecond;
-    for (let atMs = own.exponential(meanMs); atMs < around.durationMs; ) {
+    for (let atMs = own.exponential(meanMs); atMs < around.durationMs;) {
       const fault = drawFault(kind, atMs, own, around);
       if (fault !== undefined) faults.push(fault);
       atMs += own.exponential(meanMs);

@@ -191,7 +191,7 @@ export class ChangeStreams implements FeedListener {
     for (const observer of this.#observers) observer.changed(frames);
     if (this.#isOnlyObserved) return;
     const concerned = new Set<ChangeFollower>();
-    for (let at = 0; at < frames.length; ) {
+    for (let at = 0; at < frames.length;) {
       const frame = frames.subarray(at, at + frameLength(frames, at));
       at += frame.length;
       if (!isChange(frame)) continue;

@@ -179,7 +179,7 @@ export class EntryTaker {
   factsIn({ address, length }: FileEntry): readonly Facts[] {
     const { bytes } = this.#store.memory;
     const facts: Facts[] = [];
-    for (let at = address; at < address + length; ) {
+    for (let at = address; at < address + length;) {
       const head = frameHead(bytes, at);
       if (head.length < FRAME_BYTES.header) break;
       if (head.type === FILE_FRAME.facts) facts.push(readFacts(bytes.slice(at, at + head.length)));

@@ -51,7 +51,7 @@ export function earlierFrames(
 /** Yields each key once. */
 function* leftOutKeys(frames: Uint8Array): Generator<{ database: number; key: Uint8Array }> {
   const told = new Set<string>();
-  for (let at = 0; at < frames.length; ) {
+  for (let at = 0; at < frames.length;) {
     const { length, aux, database } = frameHead(frames, at);
     if (aux === AUX_LEFT_OUT) {
       const { key } = decodeWrite(frames.subarray(at, at + length));

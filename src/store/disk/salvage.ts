@@ -62,7 +62,7 @@ function* loadReadable(
     const skipped = trapping.get(name) ?? [];
     changedBytes += reader.size;
     try {
-      for (let isThere = true; isThere; ) {
+      for (let isThere = true; isThere;) {
         const broken = yield* taker.takeAll(reader, skipped);
         if (taker.facts !== undefined)
           requireOwner(`${disk.place}/${name}`, taker.facts, own, store.advice);

@@ -126,7 +126,7 @@ export function* tablePages(
   };
   const pages = withoutCeiling(kernel, () => new TablePages(store, PAGE_BYTES));
   try {
-    for (let place = { database: 0, cursor: 0 }; place.database < store.usedDatabases.length; ) {
+    for (let place = { database: 0, cursor: 0 }; place.database < store.usedDatabases.length;) {
       const page = withoutCeiling(kernel, () => pages.read(place, pageOptions));
       place = page.next;
       yield page.parts;

@@ -62,7 +62,7 @@ function haveEqualChildren(a: JsonValue, b: JsonValue, budget: WorkBudget): bool
   if (count !== countChildren(b.text, b.start)) return false;
   const members = b.text[b.start] === OPEN_OBJECT ? membersOf(b.text, b.start) : undefined;
   const element = new Children(b.text, b.start);
-  for (const child = new Children(a.text, a.start); child.next() && element.next(); ) {
+  for (const child = new Children(a.text, a.start); child.next() && element.next();) {
     const other = members ? members.get(nameAt(a.text, child.nameStart)) : element;
     if (other === undefined) return false;
     if (compareValues(valueAt(a.text, child), valueAt(b.text, other), budget) !== 0) return false;

@@ -44,7 +44,7 @@ export function formatJson(text: Uint8Array, layout: Layout, budget?: WorkBudget
 
 /** Visits the start of each line with its depth, and the offset after each colon without one. */
 function forEachGap(text: Uint8Array, visit: (at: number, depth?: number) => void): void {
-  for (let at = 0, depth = 0; at < text.length; ) {
+  for (let at = 0, depth = 0; at < text.length;) {
     const byte = text[at];
     if (isOpening(byte) && !isClosing(text[at + 1])) visit(++at, ++depth);
     else if (isClosing(byte)) visit(at++, --depth);

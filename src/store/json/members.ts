@@ -32,7 +32,7 @@ export function nameAt(text: Uint8Array, start: number): string {
 /** Returns the values of the object at `start`, by nameAt(). */
 export function membersOf(text: Uint8Array, start: number): Map<string, Span> {
   const members = new Map<string, Span>();
-  for (const child = new Children(text, start); child.next(); ) {
+  for (const child = new Children(text, start); child.next();) {
     members.set(nameAt(text, child.nameStart), { start: child.start, end: child.end });
   }
   return members;

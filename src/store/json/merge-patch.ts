@@ -19,7 +19,7 @@ export function mergePatch(target: Uint8Array, patch: Uint8Array, budget: WorkBu
 
   /** Writes the members of an old object, and removes their changes from `changes`. */
   const mergeExisting = (object: number, changes: Map<string, Span>) => {
-    for (const member = new Children(target, object); member.next(); ) {
+    for (const member = new Children(target, object); member.next();) {
       budget.spend(STEPS_PER_MEMBER, member.end - member.nameStart);
       const name = nameAt(target, member.nameStart);
       const change = changes.get(name);
@@ -40,7 +40,7 @@ export function mergePatch(target: Uint8Array, patch: Uint8Array, budget: WorkBu
     budget.spend(changes.size * STEPS_PER_MEMBER, end - start);
     output.addByte(OPEN_OBJECT);
     if (old !== undefined && target[old] === OPEN_OBJECT) mergeExisting(old, changes);
-    for (const member = new Children(patch, start); member.next(); ) {
+    for (const member = new Children(patch, start); member.next();) {
       if (!changes.has(nameAt(patch, member.nameStart))) continue;
       if (typeOf(patch, member) === "null") continue;
       startMember(patch, member);

@@ -74,7 +74,7 @@ const PLAIN_NAMES = /^\$(?:\.\w+){1,8}$/;
 
 function plainNames(source: string): Segment[] {
   const segments: Segment[] = [];
-  for (let dot = 1; dot !== -1; ) {
+  for (let dot = 1; dot !== -1;) {
     const next = source.indexOf(".", dot + 1);
     const name = fromLatin1(`"${source.slice(dot + 1, next === -1 ? source.length : next)}"`);
     segments.push({ isRecursive: false, selectors: [{ kind: "name", name }] });

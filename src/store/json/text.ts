@@ -85,7 +85,7 @@ export function doubleText(value: number): string {
 /** Returns the number of elements or members of the array or object at `start`. */
 export function countChildren(text: Uint8Array, start: number): number {
   let count = 0;
-  for (const child = new Children(text, start); child.next(); ) count++;
+  for (const child = new Children(text, start); child.next();) count++;
   return count;
 }
 
@@ -158,7 +158,7 @@ export function stringEnd(text: Uint8Array, start: number): number {
 
 function containerEnd(text: Uint8Array, start: number): number {
   let at = start + 1;
-  for (let depth = 1; at < text.length; ) {
+  for (let depth = 1; at < text.length;) {
     const byte = text[at++]!;
     if (byte === QUOTE) at = stringEnd(text, at - 1);
     else if (byte < OPEN_ARRAY) continue;

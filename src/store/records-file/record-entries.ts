@@ -83,7 +83,7 @@ export const findMark = (bytes: Uint8Array, from: number): number =>
 
 /** Decodes the changes of an intact entry. They are views of `bytes`. */
 export function* decodeChanges(bytes: Uint8Array): Generator<Change> {
-  for (const reader = new FieldReader(bytes); !reader.isAtEnd; ) {
+  for (const reader = new FieldReader(bytes); !reader.isAtEnd;) {
     const kind = reader.u8();
     const key = reader.bytes();
     if (kind === KIND.put) yield { kind: "put", key, value: reader.bytes() };

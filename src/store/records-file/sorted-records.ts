@@ -60,7 +60,7 @@ export class SortedRecords<Item extends { readonly key: Uint8Array }> {
 /** Returns the first index that passes the test, or `end`. All later indexes must pass too. */
 function firstWhere(end: number, passes: (index: number) => boolean): number {
   let low = 0;
-  for (let high = end; low < high; ) {
+  for (let high = end; low < high;) {
     const middle = (low + high) >>> 1;
     if (passes(middle)) high = middle;
     else low = middle + 1;

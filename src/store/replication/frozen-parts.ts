@@ -111,7 +111,7 @@ export class FrozenParts {
       aux = AUX.changed;
       return frame;
     };
-    for (let rank = 0; rank < this.#size; ) {
+    for (let rank = 0; rank < this.#size;) {
       if (this.#held === undefined) this.#openKey();
       this.isLost = this.#held?.open() === false;
       if (this.isLost) return;
@@ -137,7 +137,7 @@ export class FrozenParts {
 
   #encode(rank: number): { frame: Uint8Array; count: number } {
     const { kernel, types, memory } = this.#store;
-    for (let room = PART_BYTES; ; ) {
+    for (let room = PART_BYTES; ;) {
       const pages = Math.ceil(room / PAGE_BYTES);
       const area = kernel.takePages(pages, 1) >>> 0;
       if (area === 0) throw this.#store.outOfMemory();
@@ -178,7 +178,7 @@ function plainHead(store: EmbeddedStore, database: number, key: Uint8Array, kind
 
 /** Removes the element without a name from a part of a Bloom filter, whose elements start at `at`. */
 function withoutHeader(frame: Uint8Array, from: number): Uint8Array {
-  for (let at = from; at < frame.length; ) {
+  for (let at = from; at < frame.length;) {
     const nameLength = u32At(frame, at + ELEMENT_AT.nameLength);
     const end = at + ELEMENT_BYTES.set + nameLength + u32At(frame, at + ELEMENT_AT.valueLength);
     if (nameLength === 0) return concat([frame.subarray(0, at), frame.subarray(end)]);

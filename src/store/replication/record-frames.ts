@@ -138,7 +138,7 @@ export function* collectionSlices(
   sliceBytes: number,
 ): Generator<Uint8Array> {
   const { types } = store;
-  for (let leaf = 0; ; ) {
+  for (let leaf = 0; ;) {
     const bytes = types.collectionSliceBytes(find(), leaf, sliceBytes) >>> 0;
     if (bytes === 0) return;
     yield encoded(store, bytes, (area) => {

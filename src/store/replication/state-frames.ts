@@ -74,7 +74,7 @@ export function namesIn(frame: Uint8Array): Uint8Array[] {
   const { value } = decodeWrite(frame);
   const data = new DataView(value.buffer, value.byteOffset, value.length);
   const names: Uint8Array[] = [];
-  for (let at = STATE_AT.elements; at < value.length; ) {
+  for (let at = STATE_AT.elements; at < value.length;) {
     const flags = value[at + STATE_ELEMENT_AT.flags]!;
     const name = at + STATE_ELEMENT_AT.name;
     const nameEnd = name + data.getUint32(at + STATE_ELEMENT_AT.nameLength, true);

@@ -211,7 +211,7 @@ export function* slicesOfTrim(store: EmbeddedStore, range: Uint8Array): Generato
     store.types.streamRank(store.place(name).pointer, name.length);
   const first = rankOf(reader.bytes());
   const count = rankOf(reader.bytes()) - first;
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     done = removalKernelOf(store).encodeRemoval(first, count, done, stamp, node, 0, 0);
     yield takeSlice(store, header)!;
   }

@@ -56,7 +56,7 @@ export class DistantExpiry {
 function isUnchangedUntil(time: number, store: EmbeddedStore, read: Proposal): boolean {
   const { bytes, database } = read;
   const { pointer, length } = store.place(bytes);
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     // Inline commands are not parsed.
     if (bytes[at] !== STAR) return false;
     const name = nameAt(bytes, at);

@@ -111,7 +111,7 @@ export class FramedRun {
   encodeWatched(database: number, encoder: TransactionEncoder): Uint8Array {
     const { body, watched } = this;
     const commands = [];
-    for (let at = 0; at < body.length; ) {
+    for (let at = 0; at < body.length;) {
       const end = repliesEnd(body, at, 1);
       commands.push({ database, request: body.subarray(at, end) });
       at = end;
@@ -234,7 +234,7 @@ function failTransaction(commands: number, error: Uint8Array, to: RespWriter): v
 
 /** Writes the replies of a transaction. A reply that takes them over the limit becomes an error. */
 function writeLimited(replies: Uint8Array, to: RespWriter, limitBytes: number): void {
-  for (let at = 0, leftBytes = limitBytes; at < replies.length; ) {
+  for (let at = 0, leftBytes = limitBytes; at < replies.length;) {
     const end = repliesEnd(replies, at, 1);
     if (end - at > leftBytes) to.error(replyTooLong({ limitBytes }));
     else {

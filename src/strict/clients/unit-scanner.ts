@@ -70,7 +70,7 @@ export class UnitScanner {
     let { database } = session;
     let writes = false;
     let hasCommands = false;
-    for (let at = from; at < head.length; ) {
+    for (let at = from; at < head.length;) {
       this.#changesData = false;
       const start = endOfRequest(MULTI, bytes, at);
       const unit: Unit | undefined =
@@ -185,7 +185,7 @@ export class UnitScanner {
     let parts: Unit[] | undefined;
     let database = firstDatabase;
     let commands = 0;
-    for (let at = start; ; ) {
+    for (let at = start; ;) {
       scanner.scan(bytes, at, maxBulkBytes, session, filter, "atomic");
       const { count, end } = scanner;
       if (!scanner.areQueueable || end - start > maxRequestBytes) return undefined;

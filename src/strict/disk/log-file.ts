@@ -98,7 +98,7 @@ export class LogFile {
     this.#file.close();
     const copy = recreateFile(disk, draft, HEAD);
     try {
-      for (let at = HEAD.length; at < this.written; ) {
+      for (let at = HEAD.length; at < this.written;) {
         const records = this.#readRecords(name, at);
         copy.append(records);
         at += records.length;

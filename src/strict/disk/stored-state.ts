@@ -69,7 +69,7 @@ export function* findState(
 function* partsIn(disk: Disk, name: string, checksum: Crc32, ranges: readonly Range[]) {
   const reader = new FileRecords(disk, name, checksum);
   for (const { from, to } of ranges) {
-    for (reader.select(from, to); !reader.isAtEnd; ) {
+    for (reader.select(from, to); !reader.isAtEnd;) {
       const record = reader.next();
       if (record === undefined) throw damaged(disk, `${name} is damaged from byte ${reader.at} on`);
       yield record.fields.bytes();

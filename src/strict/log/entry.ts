@@ -467,7 +467,7 @@ function proposalsOf(entry: Uint8Array, data: DataView, as: ProposalsAs): readon
   const proposals: Proposal[] = [];
   const hasRoute = entry[heads] === FLAG.route;
   let from = hasRoute ? START + ROUTE_BYTES : START;
-  for (let at = hasRoute ? heads + PROPOSAL_HEAD_BYTES : heads; at < end; ) {
+  for (let at = hasRoute ? heads + PROPOSAL_HEAD_BYTES : heads; at < end;) {
     const flags = entry[at]!;
     const database = entry[at + 1]!;
     let to = from + data.getUint32(at + 2, true);
@@ -495,7 +495,7 @@ function proposalsOf(entry: Uint8Array, data: DataView, as: ProposalsAs): readon
 
 function spreadProposals(entry: Uint8Array, data: DataView, as: ProposalsAs): readonly Proposal[] {
   const proposals: Proposal[] = [];
-  for (let at = START; at < entry.length; ) {
+  for (let at = START; at < entry.length;) {
     const start = at + PROPOSAL_HEAD_BYTES;
     const end = start + (start > entry.length ? 0 : data.getUint32(at + 2, true));
     if (end > entry.length) throw badEntry();

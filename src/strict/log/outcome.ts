@@ -106,7 +106,7 @@ export function scriptsIn(parts: readonly Pick<OutcomePart, "records">[]): Scrip
   const scripts: ScriptOutcome[] = [];
   let script: ScriptOutcome | undefined;
   for (const { records } of parts) {
-    for (const reader = new FieldReader(records); !reader.isAtEnd; ) {
+    for (const reader = new FieldReader(records); !reader.isAtEnd;) {
       const tag = reader.u8();
       const bytes = reader.bytes();
       if (script === undefined) {

@@ -28,7 +28,7 @@ export const takeRecords: Command = {
     // An import must restore its records, no matter how long ago a key was deleted.
     store.kernel.trustRecords(1);
     try {
-      for (let at = 0; at < frames.length; ) {
+      for (let at = 0; at < frames.length;) {
         const length = frameLength(frames, at);
         const isInRange = frameDatabase(frames, at) < store.databases.length;
         const outcome = isInRange ? applyFrame(store, frames.slice(at, at + length)) : "refused";

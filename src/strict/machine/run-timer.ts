@@ -89,7 +89,7 @@ export class RunTimer {
     this.#paused = undefined;
     const { log } = this;
     try {
-      for (let { ms } = paused; ; ) {
+      for (let { ms } = paused; ;) {
         const start = log.now();
         const step = steps.next();
         ms += log.now() - start;

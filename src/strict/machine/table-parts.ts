@@ -11,7 +11,7 @@ export function* pagesOf(store: EmbeddedStore): Generator<Uint8Array, void, void
   const pages = new TablePages(store, PART_BYTES);
   const pageOptions = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: PART_BYTES };
   try {
-    for (let place = { database: 0, cursor: 0 }; place.database < store.usedDatabases.length; ) {
+    for (let place = { database: 0, cursor: 0 }; place.database < store.usedDatabases.length;) {
       const page = pages.read(place, { ...pageOptions, isForDisk: true });
       place = page.next;
       for (const part of page.parts) if (part.length !== 0) yield part;

@@ -13,7 +13,7 @@ export function foreignKeys(slots: OwnedSlots): ForeignKeys {
     ownFrames(frames) {
       const runs: Uint8Array[] = [];
       let start = 0;
-      for (let at = 0; at < frames.length; ) {
+      for (let at = 0; at < frames.length;) {
         const { type } = frameHead(frames, at);
         const end = at + frameLength(frames, at);
         if (type === FRAME.write && has(decodeWrite(frames.subarray(at, end)).key)) {

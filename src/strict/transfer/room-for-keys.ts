@@ -25,7 +25,7 @@ export function makeRoomFor({ types }: EmbeddedStore, counts: readonly number[])
 /** Adds the records in frames of the disk format to the `counts` of their databases. */
 export function countKeys(frames: Uint8Array, counts: number[]): void {
   const view = new DataView(frames.buffer, frames.byteOffset, frames.length);
-  for (let at = 0; at + FRAME_BYTES.header <= frames.length; ) {
+  for (let at = 0; at + FRAME_BYTES.header <= frames.length;) {
     const length = view.getUint32(at, true);
     if (length < FRAME_BYTES.header) break;
     const database = frameDatabase(frames, at);

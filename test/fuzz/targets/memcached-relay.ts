@@ -34,7 +34,7 @@ export function memcachedRelayRequestTarget(): FuzzTarget {
     const maxValueBytes = random.pick(LIMITS);
     const slow = readMemcachedRequests(input, maxValueBytes);
     let at = 0;
-    for (let next = 0; at < input.length; ) {
+    for (let next = 0; at < input.length;) {
       const run = { ...relay.requests(input, at, input.length, maxValueBytes) };
       let answered = 0;
       let versions = 0;

@@ -68,7 +68,7 @@ async function settledTolerance(scene: Scene, of: "availability" | "data"): Prom
   const { world, cluster } = scene;
   const endMs = world.nowMs + RECOVERY_MS;
   let numbers: number[] = [];
-  for (let sinceMs = world.nowMs; world.nowMs - sinceMs < SETTLED_MS; ) {
+  for (let sinceMs = world.nowMs; world.nowMs - sinceMs < SETTLED_MS;) {
     await sleep(world, LOOK_MS);
     const before = numbers;
     numbers = cluster.nodes.map((node) => scene.statusAt(node)?.[of].members ?? -1);

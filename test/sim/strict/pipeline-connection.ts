@@ -88,7 +88,7 @@ export class PipelineConnection implements SessionClient {
   }
 
   send(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = repliesEnd(bytes, at, 1);
       this.replies.push(latin1(bytes.subarray(at, end)));
       at = end;

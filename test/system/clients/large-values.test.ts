@@ -48,7 +48,7 @@ class Client {
 
   async expect(reply: Word): Promise<void> {
     const wanted = Buffer.from(reply);
-    for (let at = 0; at < wanted.length; ) {
+    for (let at = 0; at < wanted.length;) {
       const length = Math.min(this.#socket.readableLength, wanted.length - at);
       const bytes: Buffer | null = this.#socket.read(length);
       if (bytes === null) await once(this.#socket, "readable");

@@ -122,7 +122,7 @@ export async function glide(folder: string, { ports, ca }: Seeds): Promise<Scena
     count: () => client.dbsize(),
     async scan() {
       const keys: string[] = [];
-      for (let cursor = new ClusterScanCursor(); !cursor.isFinished(); ) {
+      for (let cursor = new ClusterScanCursor(); !cursor.isFinished();) {
         const [next, page] = await client.scan(cursor);
         keys.push(...page);
         cursor = next;

@@ -46,7 +46,7 @@ class Program {
   /** The answers that have come whole, as text. */
   get answers(): string[] {
     const answers: string[] = [];
-    for (let at = 0; at + 4 <= this.#bytes.length; ) {
+    for (let at = 0; at + 4 <= this.#bytes.length;) {
       const end = at + 4 + this.#bytes.readUInt32BE(at);
       if (end > this.#bytes.length) break;
       answers.push(this.#bytes.toString("utf8", at + 4, end));

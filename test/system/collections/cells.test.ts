@@ -73,7 +73,7 @@ describe("a cell", () => {
     const counter = cellOf<number>("counter");
     const writers = await Promise.all(nodes.map((node) => counter.writer(node)));
     const count = async (cell: CellWriter<number>) => {
-      for (let left = 30; left > 0; ) {
+      for (let left = 30; left > 0;) {
         const { value } = cell;
         if ((await cell.compareAndSet(value, (value ?? 0) + 1)).swapped) left--;
       }

@@ -95,7 +95,7 @@ it("a group with data directories keeps its state when all nodes restart", async
 }, 60_000);
 
 async function count(machine: Hosted<KeyedMachine>, times: number): Promise<void> {
-  for (let done = 0; done < times; ) {
+  for (let done = 0; done < times;) {
     const held: Held | undefined = machine.machine.get(KEY);
     const expected =
       held === undefined

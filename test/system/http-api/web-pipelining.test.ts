@@ -35,7 +35,7 @@ async function info(name: string): Promise<number> {
 
 /** Resolves to a counter of INFO once it has stopped changing. */
 async function settled(name: string): Promise<number> {
-  for (let before = -1; ; ) {
+  for (let before = -1; ;) {
     const now = await info(name);
     if (now === before) return now;
     before = now;

@@ -43,7 +43,7 @@ it("has every write that either member has acknowledged after SIGKILL, with --fs
   const acknowledged: number[] = [];
   let next = 0;
   const write = async (port: number) => {
-    for (const client = clientOf({ host, port }); ; ) {
+    for (const client = clientOf({ host, port }); ;) {
       const n = next++;
       await Promise.all([
         client.set(`string${n}`, textOf(n)),

@@ -159,7 +159,7 @@ it("lets only one concurrent cas succeed, whichever nodes the clients use", asyn
   // The servers' own numbers differ.
   for (const _ of "abc") await new LineClient(servers[1]!.port).ask("set other 0 0 1\r\nx\r\n");
   const change = async (client: LineClient, wins: number[]): Promise<void> => {
-    for (let won = 0; won < 10; ) {
+    for (let won = 0; won < 10;) {
       const got = /^VALUE k 1 \d+ (\d+)\r\n(\d+)\r\n/.exec(await client.ask("gets k\r\n"))!;
       const next = String(Number(got[2]) + 1);
       const said = await client.ask(`cas k 1 0 ${next.length} ${got[1]}\r\n${next}\r\n`);

@@ -144,7 +144,7 @@ async function busyAccounts() {
     return add(...args);
   });
   void (async () => {
-    for (await started; isRunning; ) await transfer();
+    for (await started; isRunning;) await transfer();
   })().catch(() => {});
   return { node, names, file: join(temporaryFolder(), "backup.rdb") };
 }

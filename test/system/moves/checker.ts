@@ -221,7 +221,7 @@ function registersOf(value: string): string {
   const bytes = Buffer.from(`${value}\0`, "latin1").subarray(HLL_HEAD_BYTES);
   const registers = Buffer.alloc(HLL_REGISTERS);
   const isDense = value[4] === "\0";
-  for (let register = 0, at = 0; register < HLL_REGISTERS; ) {
+  for (let register = 0, at = 0; register < HLL_REGISTERS;) {
     if (isDense) {
       const bit = register * 6;
       registers[register++] = (bytes.readUInt16LE(bit >> 3) >> (bit & 7)) & 63;

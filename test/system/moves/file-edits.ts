@@ -50,7 +50,7 @@ export function editSnapshot(path: string, edit: Edit): void {
 
 function contentsOf(stream: Buffer): string {
   let contents = "";
-  for (let at = NEGOTIATION_BYTES + stream.readUInt32BE(8); at < stream.length; ) {
+  for (let at = NEGOTIATION_BYTES + stream.readUInt32BE(8); at < stream.length;) {
     const end = at + 4 + stream.readUInt32BE(at);
     contents += stream.toString("latin1", at + 4, end);
     at = end;

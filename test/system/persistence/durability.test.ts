@@ -89,7 +89,7 @@ describe("a node with --data", () => {
       const client = await connect(node);
       const value = "x".repeat(1000);
       let answered = 0;
-      for (let refused = false; !refused; ) {
+      for (let refused = false; !refused;) {
         const commands = Array.from({ length: 50 }, (_, i) => ["SET", `key${answered + i}`, value]);
         const replies = await client.send(commands);
         const ok = replies.filter((reply) => reply === "+OK\r\n").length;

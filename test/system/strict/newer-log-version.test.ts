@@ -15,7 +15,7 @@ function changeVersion(path: string, from: number, to: number): void {
   const file = readFileSync(path);
   const entry = encodeVersion(0, { index: 0, digest: 0 }, from);
   const start = Buffer.of(entry.length, 0, 0, 0, entry[0]!);
-  for (let at = HEAD.length; at + 8 <= file.length && file.readUInt32LE(at) > 0; ) {
+  for (let at = HEAD.length; at + 8 <= file.length && file.readUInt32LE(at) > 0;) {
     const body = file.subarray(at + 8, at + 8 + file.readUInt32LE(at));
     const found = body.indexOf(start);
     if (found !== -1 && body[found + entry.length] === from) body[found + entry.length] = to;

@@ -18,7 +18,7 @@ function copyTable(from: Harness, to: Harness, isForDisk: boolean): void {
   const memberRequests = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: 1 << 20 };
   for (const part of pages.read({ database: 0, cursor: 0 }, { ...memberRequests, isForDisk })
     .parts) {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const { length } = frameHead(part, at);
       applyFrame(to.store, part.slice(at, at + length));
       at += length;

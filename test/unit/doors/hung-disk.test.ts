@@ -11,7 +11,7 @@ function watchedDisk() {
   const pauses = new PauseDetector();
   const disk = new HungDisk(SILENT);
   const isHungAfter = (ms: number, stepMs = 250) => {
-    for (const end = now + ms; now < end; ) {
+    for (const end = now + ms; now < end;) {
       now += stepMs;
       pauses.tick(now);
       disk.sample(meter, pauses, now);

@@ -57,7 +57,7 @@ function start(password = () => "") {
     const [near, far] = [new End("127.0.0.1:8104"), new End("127.0.0.1:50000")];
     [near.peer, far.peer] = [far, near];
     near.intercept = (bytes) => {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const { value, end } = readReply(bytes, at);
         const command = (value as string[]).join(" ");
         network.sent.push(command);

@@ -85,7 +85,7 @@ class Members {
 
   /** Lets everything be sent that is to be sent now. */
   settle(): void {
-    for (let moved = true; moved; ) {
+    for (let moved = true; moved;) {
       moved = false;
       for (let a = 0; a < this.all.length; a++) {
         for (let b = 0; b < this.all.length; b++) if (a !== b && this.send(a, b)) moved = true;

@@ -217,7 +217,7 @@ describe("DUMP", () => {
 it("LZF references reach across pieces, and overlap their own output", () => {
   const random = new Random("references");
   const bytes = new Uint8Array(400_000);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     bytes[at++] = random.below(256);
     const distance = 1 + random.below(Math.min(at, random.pick([1, 40, 8192])));
     for (let left = random.below(300); left > 0; left--, at++) bytes[at] = bytes[at - distance]!;

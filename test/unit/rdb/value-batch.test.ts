@@ -35,7 +35,7 @@ const oneOf = <Item>(items: readonly Item[]): Item => items[below(items.length)]
 function textOfLength(length: number): string {
   const bytes = new Uint8Array(length);
   const [letters, repeats] = [oneOf([1, 4, 36, 256]), oneOf([0, 0.01, 0.3])];
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const distance = Math.min(at, oneOf([1, 7, 100, 8191, 8192, 8193]));
     if (at === 0 || Math.random() >= repeats) bytes[at++] = below(letters);
     else {

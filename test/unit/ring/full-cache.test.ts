@@ -102,7 +102,7 @@ it.each(breadth(SAMPLE, [...SAMPLE, ...PAIRS]))(
         ring.nodes[index]!,
         async () => {
           const end = next + (settings === "ceiling" ? 2000 : 200);
-          for (let refused = 0; refused < 4 && next < end; ) if (!(await churn())) refused++;
+          for (let refused = 0; refused < 4 && next < end;) if (!(await churn())) refused++;
         },
       );
       await ring.settle(100);
@@ -110,7 +110,7 @@ it.each(breadth(SAMPLE, [...SAMPLE, ...PAIRS]))(
 
     const end = ring.world.nowMs + RECOVERY_MS;
     const isHealthy = (node: SimNode) => node.served && healthAt(node).status === "healthy";
-    for (let accepted = 0; accepted < 10 || !ring.nodes.every(isHealthy); ) {
+    for (let accepted = 0; accepted < 10 || !ring.nodes.every(isHealthy);) {
       expect(ring.world.nowMs, "the cache still refuses writes").toBeLessThan(end);
       accepted = ring.nodes.every(isHealthy) && (await churn()) ? accepted + 1 : 0;
       await ring.settle(accepted === 0 ? 250 : 20);

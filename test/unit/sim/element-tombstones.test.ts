@@ -60,7 +60,7 @@ async function start(members: number, settings = {}) {
     /** Pushes and pops 1,000 items a second, and returns the most tombstones that a member had. */
     async runQueue(ms: number) {
       let most = 0;
-      for (const until = world.nowMs + ms; world.nowMs < until; ) {
+      for (const until = world.nowMs + ms; world.nowMs < until;) {
         const replies = await ask([
           ["RPUSH", "queue", ...items(100)],
           ["LPOP", "queue", "100"],

@@ -15,7 +15,7 @@ const PAGE_BYTES = 65_536;
 test("a 16-byte key with a 3-byte value uses at most 47 bytes as the table grows", () => {
   const harness = new Harness({ types: true });
   const { store } = harness;
-  for (let keys = 0; keys < MOST_KEYS; ) {
+  for (let keys = 0; keys < MOST_KEYS;) {
     const sets = Array.from({ length: TOGETHER }, () => ["SET", keyOf(keys++), "xxx"]);
     harness.chunk(sets);
     if (keys % 250_000 !== 0) continue;

@@ -41,7 +41,7 @@ class Sides {
     store.beginEffects();
     const reply = decodeReply(harness.raw(...command));
     const frames = store.endFrames();
-    for (let at = 0; at < frames.length; ) {
+    for (let at = 0; at < frames.length;) {
       const length = new DataView(frames.buffer).getUint32(at, true);
       this.frames.push(frames.slice(at, at + length));
       at += length;

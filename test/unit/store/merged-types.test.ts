@@ -34,7 +34,7 @@ describe("a replica with all types", () => {
           );
         }
         const frames = writer.store.endFrames();
-        for (let at = 0; at < frames.length; ) {
+        for (let at = 0; at < frames.length;) {
           const length = new DataView(frames.buffer).getUint32(at, true);
           follower.apply(frames.slice(at, at + length));
           at += length;

@@ -11,7 +11,7 @@ it("SWAPDB changes nothing if the records cannot grow", () => {
   const harness = new Harness({ databases: 256, ceilingBytes: 20 * 2 ** 20 });
   const { databases } = harness.store;
   const batch = (from: number) => Array.from({ length: 5000 }, (_, at) => ["SET", from + at, "v"]);
-  for (let from = 0; !harness.chunk(batch(from)).includes("OOM"); ) from += 5000;
+  for (let from = 0; !harness.chunk(batch(from)).includes("OOM");) from += 5000;
   const { size } = databases[0]!;
   expect(harness.raw("SWAPDB", 201, 0)).toMatch(/^-OOM/);
   expect([databases[0]!.size, databases[201]!.size]).toEqual([size, 0]);

@@ -28,7 +28,7 @@ export class SlowCommand {
   /** Fills the list, and measures how often it must be sorted on this machine. */
   static async prepare(connections: Connections, prefix: string): Promise<SlowCommand> {
     const [direct, behind] = [await connections.open(0), await connections.open("balancer")];
-    for (let length = await direct.llen(LIST); length < ELEMENTS; ) {
+    for (let length = await direct.llen(LIST); length < ELEMENTS;) {
       const name = (_: unknown, i: number) =>
         (Math.imul(length + i, 0x9e3779b1) >>> 0).toString(36);
       length = await direct.rpush(LIST, ...Array.from({ length: ELEMENTS_PER_PUSH }, name));

@@ -99,7 +99,7 @@ export function applyPatch(id: u32, patch: u32, length: u32, stamp: u64, node: u
 /** Copies `length` bytes of the bits from an offset on. */
 export function readBits(offset: u32, length: u32, to: u32): void {
   memory.fill(to, 0, length);
-  for (let done: u32 = 0; done < length; ) {
+  for (let done: u32 = 0; done < length;) {
     const within = (offset + done) % FILTER.blockBytes;
     findBlock((offset + done) / FILTER.blockBytes);
     if (within < foundBytes)
@@ -113,7 +113,7 @@ export function readBits(offset: u32, length: u32, to: u32): void {
  * merge would restore them. Returns false if there is no memory for a block.
  */
 export function writeBits(offset: u32, length: u32, from: u32, totalBytes: u32): bool {
-  for (let done: u32 = 0; done < length; ) {
+  for (let done: u32 = 0; done < length;) {
     const within = (offset + done) % FILTER.blockBytes;
     const count = min<u32>(FILTER.blockBytes - within, length - done);
     findBlock((offset + done) / FILTER.blockBytes);

@@ -68,7 +68,7 @@ function* keptParts(runs: readonly Run[], changes: readonly RunChange[]) {
   const replaced = changes.toSorted((one, other) => ascending(one.from, other.from));
   let [next, rank] = [0, 0];
   for (const run of runs) {
-    for (let from = run.from; from < run.to; ) {
+    for (let from = run.from; from < run.to;) {
       const range = replaced[next];
       if (range !== undefined && range.to <= from) next++;
       else if (range !== undefined && range.from <= from) from = range.to;

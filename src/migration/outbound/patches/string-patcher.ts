@@ -34,7 +34,7 @@ export class StringPatcher implements Patcher {
         ([at, block]): Words => ["SETRANGE", key, `${at}`, block],
       );
     };
-    for (let from = 0; from < length; ) {
+    for (let from = 0; from < length;) {
       const pages: Promise<Words[]>[] = [];
       for (; from < length && pages.length < PAGES_IN_FLIGHT; from += PAGE_BYTES)
         pages.push(read(from));

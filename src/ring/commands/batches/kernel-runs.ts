@@ -314,7 +314,7 @@ export class KernelRuns {
     if (result.length - start <= left) return left - (result.length - start);
     const replies = result.bytes.slice(start, result.length);
     result.length = start;
-    for (let at = 0; at < replies.length; ) {
+    for (let at = 0; at < replies.length;) {
       const reply = replies.subarray(at, itemEnd(replies, at));
       at += reply.length;
       const fits = reply.length <= left;

@@ -274,7 +274,7 @@ export class RunBatches implements EntrySender {
     return new Promise((resolve, fail) => {
       const answer: Answer = (encoded, _, isNextAlone = false) => {
         const replies = [];
-        for (const reader = new FieldReader(encoded); !reader.isAtEnd; )
+        for (const reader = new FieldReader(encoded); !reader.isAtEnd;)
           replies.push(reader.bytes());
         const until = isNextAlone && replies.length === 0 ? this.#deadlineOf(batch) : undefined;
         // A reply after the deadline means that slow scripts have renewed the timeout.
@@ -376,7 +376,7 @@ export class RunBatches implements EntrySender {
       0,
     );
     const deadline = this.#deadlineOf(batch);
-    for (let left = batch; left.runs.length !== 0; ) {
+    for (let left = batch; left.runs.length !== 0;) {
       try {
         this.#answer(left, await this.#sendToCurrent(left, deadline));
         recycle(lane, left);

@@ -102,7 +102,7 @@ export const malformed = (): RingletError =>
 export function runsOf(batch: Uint8Array): RunPlace[] {
   const data = view(batch);
   const runs: RunPlace[] = [];
-  for (let at = 0; at < batch.length; ) {
+  for (let at = 0; at < batch.length;) {
     let start = at + RUN_HEADER_BYTES;
     const end = start > batch.length ? start : start + data.getUint32(at + 2, true);
     if (end > batch.length || batch[at]! > 15) throw malformed();

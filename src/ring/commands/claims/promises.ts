@@ -190,7 +190,7 @@ function* overlaps(
   a: readonly Interval[],
   b: readonly Interval[],
 ): Generator<[Interval, Interval]> {
-  for (let [i, j] = [0, 0]; i < a.length && j < b.length; ) {
+  for (let [i, j] = [0, 0]; i < a.length && j < b.length;) {
     const [left, right] = [a[i]!, b[j]!];
     yield [left, right];
     if (left.end <= right.end) i++;

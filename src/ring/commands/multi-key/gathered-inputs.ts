@@ -139,7 +139,7 @@ export function* loadInputs(
       yield;
       continue;
     }
-    for (let left = reader.u32(); left > 0; ) {
+    for (let left = reader.u32(); left > 0;) {
       const words: Uint8Array[] = [fromLatin1(typeOfKind(kind)!.items!.add), name];
       for (let i = 0; i < STEP_ELEMENTS && left > 0; i++, left--) {
         // runWords() takes a number as a zero byte followed by its 8 bytes.

@@ -346,7 +346,7 @@ export class Forwarding {
     const areAllSlow = (port.slowMembers?.commonRttMs ?? 0) > 0;
     const isPatient = wasSlow || areAllSlow || port.isSlow?.(port.topology.self);
     let limitMs = isPatient ? Number.POSITIVE_INFINITY : START_WITHIN_MS;
-    for (let scripts = 0; ; ) {
+    for (let scripts = 0; ;) {
       until = Math.max(until, expiryOf(port, deadline));
       const withinMs = Math.min(limitMs, until - runtime.monotonic());
       try {
@@ -422,7 +422,7 @@ export class Forwarding {
       isRetry: false,
     };
     let until = deadline;
-    for (let renewals = 0; ; ) {
+    for (let renewals = 0; ;) {
       const sentAt = runtime.monotonic();
       const left = Math.max(expiryOf(port, until) - sentAt, 0);
       // A spread that adds a field is several times slower.

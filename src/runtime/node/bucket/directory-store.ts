@@ -234,10 +234,10 @@ export class DirectoryStore implements ObjectStore {
     const matches = (name: string) =>
       (name > after || (isFolder(name) && after.startsWith(name))) && name.startsWith(prefix);
     // The folder is read again if its first names have turned out to hold too few objects.
-    for (let done = ""; found.length < limit; ) {
+    for (let done = ""; found.length < limit;) {
       const most = limit - found.length;
       const names = await this.#firstNames(folder, most, (name) => name > done && matches(name));
-      for (let at = 0; at < names.length && found.length < limit; ) {
+      for (let at = 0; at < names.length && found.length < limit;) {
         const batch = names.slice(at, at + Math.min(STATS_AT_ONCE, limit - found.length));
         const folderAt = batch.findIndex(isFolder);
         if (folderAt === 0) {

@@ -131,7 +131,7 @@ export class HomeKeeper<Started extends KeptNode> {
 
   async #run(): Promise<unknown> {
     const { signal } = this.#finishing;
-    for (let logged: string | undefined; !signal.aborted; ) {
+    for (let logged: string | undefined; !signal.aborted;) {
       try {
         const failure = await this.#serveTerm();
         if (failure !== undefined) return failure;

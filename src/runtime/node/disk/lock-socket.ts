@@ -14,8 +14,7 @@ const NO_LISTENER: ReadonlySet<string> = new Set(["ECONNREFUSED", "ENOENT", "ENO
 
 /** The result of connecting to a lock socket. A "silent" listener is alive, but stopped or busy. */
 export type Probe =
-  | { readonly state: "absent" | "silent" }
-  | { readonly state: "answered"; readonly text: string };
+  { readonly state: "absent" | "silent" } | { readonly state: "answered"; readonly text: string };
 
 /**
  * Listens at `path` and sends `answer()` on each connection. Resolves to undefined if the path

@@ -23,7 +23,7 @@ export const scratchFiles = (folder: string) => async (): Promise<Scratch> => {
   }
   return {
     async append(bytes) {
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         const { bytesWritten } = await file.write(bytes, done, bytes.length - done, end);
         done += bytesWritten;
         end += bytesWritten;
@@ -31,7 +31,7 @@ export const scratchFiles = (folder: string) => async (): Promise<Scratch> => {
     },
     async read(at, length) {
       const bytes = new Uint8Array(length);
-      for (let done = 0; done < length; ) {
+      for (let done = 0; done < length;) {
         const { bytesRead } = await file.read(bytes, done, length - done, at + done);
         if (bytesRead === 0) throw new Error("the temporary file is truncated");
         done += bytesRead;

@@ -45,15 +45,7 @@ export function compiledOnce(read: () => Uint8Array<ArrayBuffer>): () => WebAsse
 }
 
 export type ModuleName =
-  | "codec"
-  | "kernel"
-  | "lua"
-  | "rdb"
-  | "relay"
-  | "scripts"
-  | "search"
-  | "stemmers"
-  | "types";
+  "codec" | "kernel" | "lua" | "rdb" | "relay" | "scripts" | "search" | "stemmers" | "types";
 
 /**
  * Reads a module. Pass the name as a string literal: in the library that applications import, the

@@ -49,7 +49,7 @@ export class Proximity {
   #locate(document: number): Positions[] {
     const { fields } = this.#index;
     this.#found.clear();
-    for (const sequence = this.#index.sequence(document); sequence?.next(); ) {
+    for (const sequence = this.#index.sequence(document); sequence?.next();) {
       const { id, field, position } = sequence;
       this.#record(this.#byWord.get(id), field, position);
       if (this.#byStem.size === 0 || !fields[field]!.isStemmed) continue;

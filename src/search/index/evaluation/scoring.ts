@@ -94,7 +94,7 @@ export class Scoring {
     const { text } = this.#context.fields;
     const frequencies = new Map<Entry["id"], number>();
     let highest = 1;
-    for (const sequence = text.sequence(document); sequence?.next(); ) {
+    for (const sequence = text.sequence(document); sequence?.next();) {
       const frequency = (frequencies.get(sequence.id) ?? 0) + text.fields[sequence.field]!.weight;
       frequencies.set(sequence.id, frequency);
       highest = Math.max(highest, frequency);

@@ -128,7 +128,7 @@ export class InvertedIndex {
   *#changePostings(document: number, sign: 1 | -1, pace: Pace): Computation<void> {
     this.#changes++;
     const sequence = this.sequence(document)!;
-    for (let hasTerm = sequence.next(); hasTerm; ) {
+    for (let hasTerm = sequence.next(); hasTerm;) {
       const { field } = sequence;
       const distinct: Entry[] = [];
       for (; hasTerm && sequence.field === field; hasTerm = sequence.next()) {

@@ -104,7 +104,7 @@ describe("random client input", () => {
       const text = Buffer.from(buffer.view()).toString("latin1");
       const [one, other] = [whole.memcached(), cut.memcached()];
       const expected = ask(one, text);
-      for (let at = 0; at < text.length; ) {
+      for (let at = 0; at < text.length;) {
         const next = at + random.between(1, random.pick([3, 30, 3000]));
         other.sendBytes(text.slice(at, next));
         at = next;

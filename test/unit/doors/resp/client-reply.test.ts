@@ -38,7 +38,7 @@ describe("CLIENT REPLY", () => {
         if (mode === "on" || wanted === "on") expected += reply ?? "";
         if (mode !== "off" || wanted === "on") mode = wanted ?? "on";
       }
-      for (let at = 0; at < input.length; ) {
+      for (let at = 0; at < input.length;) {
         const length = 1 + random.below(random.pick([30, 300, 3000]));
         client.sendBytes(input.slice(at, at + length));
         at += length;

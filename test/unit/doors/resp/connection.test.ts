@@ -67,7 +67,7 @@ describe("a pipeline", () => {
     const random = new RandomSource(1);
     for (let run = 0; run < breadth(50, 200); run++) {
       const parts: string[] = [];
-      for (let at = 0; at < MIXED.length; ) {
+      for (let at = 0; at < MIXED.length;) {
         const length = 1 + random.below(random.pick([3, 20, 200]));
         parts.push(MIXED.slice(at, at + length));
         at += length;

@@ -105,7 +105,7 @@ it.each<Mode>([["a ring of six at DC_ONE", AT_DC_ONE], ...breadth([], [...MODES,
       const [client, model] = [connect(nodes[run % 3]!), standalone.connect()];
       model.sendBytes(input);
       await standalone.runtime.advance(1);
-      for (let at = 0; at < input.length; ) {
+      for (let at = 0; at < input.length;) {
         const length = 1 + random.below(random.pick([100, 3000]));
         client.sendBytes(input.slice(at, at + length));
         at += length;

@@ -38,7 +38,7 @@ async function load(ring: SimulatedRing, nodes: readonly SimNode[]) {
       const send = await ring.connect(node);
       const run = async () => {
         const seen = { errors: [] as Reply[], longestMs: 0, increments: 0 };
-        for (let okAt = ring.world.nowMs; ; ) {
+        for (let okAt = ring.world.nowMs; ;) {
           const [reply] = [(await send(...commands)).at(-1)!].flat();
           seen.longestMs = Math.max(seen.longestMs, ring.world.nowMs - okAt);
           if (isError(reply)) seen.errors.push(reply);

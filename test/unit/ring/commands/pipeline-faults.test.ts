@@ -77,7 +77,7 @@ it.each([false, true])("holds few of a pipeline's long replies (by key: %s)", as
     }
   }
   let next: LaterReply = pipeline.close();
-  for (let bytes = 0; bytes < 19 * 1024 * 1024; ) {
+  for (let bytes = 0; bytes < 19 * 1024 * 1024;) {
     const write: LateWrite = await next;
     const writer = new RespWriter();
     write(writer);

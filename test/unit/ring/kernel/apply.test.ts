@@ -187,7 +187,7 @@ describe("floors", () => {
       const peer = new PeerKernel({ kernel, ceilingBytes: 32 << 20 });
       for (let i = 0; i < 40_000; i++) peer.apply(`key:${i}`, "v", stampAt(i % 2, i), { node: 1 });
       const pages: number[] = [];
-      for (let page = 1; page !== 0; ) {
+      for (let page = 1; page !== 0;) {
         page = kernel.takePages(1, 1) >>> 0;
         if (page !== 0) pages.push(page);
       }

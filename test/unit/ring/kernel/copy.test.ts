@@ -62,7 +62,7 @@ function copy(peer: PeerKernel, options: CopyOptions = {}): PeerFrame[] {
 /** Reads frames of which some have their values left out. */
 function readFrames(page: Uint8Array): PeerFrame[] {
   const frames: PeerFrame[] = [];
-  for (let at = 0; at < page.length; ) {
+  for (let at = 0; at < page.length;) {
     const length = new DataView(page.buffer, at).getUint32(0, true);
     const frame = page.slice(at, at + length);
     at += length;

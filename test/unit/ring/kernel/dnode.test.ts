@@ -49,7 +49,7 @@ function frame(random: RandomSource, id: number, type: number, payload: string):
 
 /** Hands bytes over in pieces of random lengths. */
 function inPieces(random: RandomSource, all: Uint8Array, take: (piece: Uint8Array) => void): void {
-  for (let at = 0; at < all.length; ) {
+  for (let at = 0; at < all.length;) {
     const length = 1 + random.below(random.chance(0.5) ? 40 : 2000);
     take(all.slice(at, at + length));
     at += length;

@@ -211,7 +211,7 @@ describe("a node that is not a replica of a key", () => {
       return taken;
     };
     const takeUntil = (isIt: (taken: number) => boolean): number => {
-      for (let before = 0; ; ) {
+      for (let before = 0; ;) {
         const taken = take();
         if (isIt(taken)) return before;
         before = taken;

@@ -16,7 +16,7 @@ test("the unmodified kernel agrees with the reference replica under frame fuzzin
 function changed(type: number, offset: number, change: (byte: number) => number) {
   return (part: Uint8Array): Uint8Array => {
     const view = new DataView(part.buffer, part.byteOffset, part.length);
-    for (let at = 0; at + 8 <= part.length; ) {
+    for (let at = 0; at + 8 <= part.length;) {
       const length = view.getUint32(at, true);
       if (length < 8 || at + length > part.length) break;
       if (part[at + 4] === type && offset < length) {

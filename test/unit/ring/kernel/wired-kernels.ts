@@ -293,7 +293,7 @@ export class WiredNode {
   takeHints(): readonly Hint[] {
     const { kernel, memory } = this.store;
     const start = kernel.hintsAddress() >>> 0;
-    for (let at = start; at < start + kernel.hintsLength(); ) {
+    for (let at = start; at < start + kernel.hintsLength();) {
       const link = memory.data.getUint32(at, true);
       const interval = memory.data.getUint32(at + 4, true);
       const end = at + 8 + memory.data.getUint32(at + 8, true);

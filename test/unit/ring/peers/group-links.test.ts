@@ -29,7 +29,7 @@ function linksOf(whileSent = () => {}) {
     expect(frame).toEqual(encodeRequest({ id: 0, timeoutMs: 0, kind: REQUEST_KIND.group, body }));
     expect(frameHead(frame).length).toBe(frame.length);
     const packets: string[] = [];
-    for (const reader = new FieldReader(body); !reader.isAtEnd; ) {
+    for (const reader = new FieldReader(body); !reader.isAtEnd;) {
       packets.push(`${reader.text()} ${reader.bytes()}`);
     }
     frames.push(packets);

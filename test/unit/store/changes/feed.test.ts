@@ -12,7 +12,7 @@ function follow(kept: PersistedStore): string[] {
     later: (task) => kept.runtime.endOfTurn(task),
     missed: () => told.push("missed"),
     changed: (frames) => {
-      for (let at = 0; at < frames.length; ) {
+      for (let at = 0; at < frames.length;) {
         const frame = frames.subarray(at, at + frameHead(frames, at).length);
         at += frame.length;
         if (!isChange(frame)) continue;

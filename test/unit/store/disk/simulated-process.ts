@@ -80,7 +80,7 @@ export class SimulatedProcess {
     while (replies.length < commands.length && this.isAlive && !this.client.closed) {
       await this.runtime.advance(1);
       const text = this.client.take();
-      for (let at = 0; at < text.length; ) {
+      for (let at = 0; at < text.length;) {
         const { value, end } = readReply(text, at);
         replies.push(replyText(value));
         at = end;

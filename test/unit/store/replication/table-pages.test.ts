@@ -76,7 +76,7 @@ it("returns the slices of a collection consecutively, even if another has the sa
   const pages = new TablePages(from.store, PAGE_BYTES);
   const options = { since: 0n, until: LATEST_STAMP, link: ANY_LINK, pageBytes: 4096 };
   const keys: string[] = [];
-  for (let place = { database: 0, cursor: 0 }; place.database === 0; ) {
+  for (let place = { database: 0, cursor: 0 }; place.database === 0;) {
     const { parts, next } = pages.read(place, options);
     for (const frame of parts.flatMap(splitFrames)) {
       keys.push(latin1(frameKey(frame)));
