@@ -138,3 +138,18 @@ it("a full cache survives stalled subscribers, and many clients with large value
   }
   expect(await clients[0]!.dbsize()).toBeGreaterThan(40);
 });
+
+it("a full strict cache survives many clients with large values", async (context) => {
+  const flags = ["--data", testDirectory(), "--strict", "all", ...CACHE];
+  const { port } = await startNode({ ...containerOf(context, 256), flags });
+  const clients = Array.from({ length: 20 }, () => clientOf({ host: "127.0.0.1", port }));
+  const value = Buffer.alloc(2_500_000, "v");
+  const writeValues = clients.map(async (client, at) => {
+    for (let key = 0; key < 20; key++) {
+      const reply = await client.set(`${at}:${key}`, value).catch((error) => error.message);
+      expect(reply).toMatch(/^OK$|^OOM .* limit of the container/);
+    }
+  });
+  await Promise.all(writeValues);
+  expect(await clients[0]!.dbsize()).toBeGreaterThan(30);
+});
