@@ -46,6 +46,8 @@ export interface Fault {
    */
   readonly kind: "slow" | "behind" | "returning" | "failed" | "absent";
   readonly isOfMemory?: true;
+  /** Set if the fault concerns only the member's clients, so that its copy of the data still counts. */
+  readonly isOfClients?: true;
 }
 
 export const responds = (fault: Fault | undefined): boolean =>
@@ -54,6 +56,8 @@ export const responds = (fault: Fault | undefined): boolean =>
 const failed = (text: string): Fault => ({ kind: "failed", text });
 const absent = (text: string): Fault => ({ kind: "absent", text });
 const OUT_OF_MEMORY: Fault = { ...failed("is out of memory"), isOfMemory: true };
+const NOT_READY: Fault = { kind: "slow", text: "is not ready" };
+const ONLY_NOT_READY: Fault = { ...NOT_READY, isOfClients: true };
 const BEHIND: Fault = { kind: "behind", text: "is catching up" };
 const RETURNING: Fault = { kind: "returning", text: "cannot vote yet" };
 const FENCED: Fault = { kind: "returning", text: "is fenced until it has copied its data" };
@@ -147,7 +151,7 @@ function faultOf(view: SeenMember): Fault | undefined {
   if (view.condition?.hasHungDisk) return failed("has a disk that does not respond");
   if (view.refuses !== undefined) return failed("has a backend that refuses commands");
   // Such a member serves no clients, but may still store and vote.
-  if (view.condition?.hasSteppedAside) return { kind: "slow", text: "is not ready" };
+  if (view.condition?.hasSteppedAside) return view.isSlow ? NOT_READY : ONLY_NOT_READY;
   return view.isSlow ? { kind: "slow", text: "is slow" } : undefined;
 }
 

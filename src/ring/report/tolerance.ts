@@ -129,7 +129,10 @@ function availabilityMargin({ text, participants, needed }: Quorum): Margin {
 
 function dataMargin({ text, participants, data }: Quorum): Margin | undefined {
   if (data === undefined) return undefined;
-  const { holders, acknowledged } = data;
+  const { acknowledged } = data;
+  const holders = data.holders.map((one) =>
+    one.fault?.isOfClients ? { ...one, fault: undefined } : one,
+  );
   const copies = sound(holders).length;
   const hasCopy = holders.some(({ fault }) => fault?.kind !== "absent");
   const spare = hasCopy ? Math.max(0, Math.min(copies, acknowledged) - 1) : -1;
