@@ -40,7 +40,7 @@ export const BUCKET_SIZES = {
 };
 
 /** Returns a share of the sizes on which the memory of a writer and of a reader depends. */
-export function bufferSizes(share: number): Partial<typeof BUCKET_SIZES> {
+function bufferSizes(share: number): Partial<typeof BUCKET_SIZES> {
   const names = ["partBytes", "recordBytes", "maxPendingBytes", "fetchedBytes"] as const;
   return Object.fromEntries(names.map((name) => [name, Math.ceil(BUCKET_SIZES[name] * share)]));
 }
@@ -56,6 +56,8 @@ export interface BucketParts {
    */
   readonly retryMs?: number | undefined;
   readonly sizes?: Partial<typeof BUCKET_SIZES> | undefined;
+  /** The share of their usual sizes that objects and buffers get. Defaults to 1. */
+  readonly bufferShare?: number | undefined;
 }
 
 /** The minimum time between two warnings about failed requests, in ms. */
@@ -98,7 +100,7 @@ export class Bucket {
     this.log = parts.log ?? SILENT;
     this.clock = new BucketClock(this.runtime, this.log);
     this.retryMs = parts.retryMs ?? Number.POSITIVE_INFINITY;
-    this.sizes = { ...BUCKET_SIZES, ...parts.sizes };
+    this.sizes = { ...BUCKET_SIZES, ...bufferSizes(parts.bufferShare ?? 1), ...parts.sizes };
   }
 
   noteFailure(error: unknown): void {

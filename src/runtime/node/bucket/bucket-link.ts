@@ -1,6 +1,6 @@
 // A process's connection to its bucket, which outlives its nodes.
 import type { Logger } from "../../../base/logger.ts";
-import { Bucket, bufferSizes } from "../../../bucket/bucket.ts";
+import { Bucket } from "../../../bucket/bucket.ts";
 import type { WriterInfo } from "../../../bucket/format.ts";
 import { type BucketStatus, bucketStatus, type WriterStatus } from "../../../bucket/status.ts";
 import { bucketShare } from "../../../store/container-sizes.ts";
@@ -40,8 +40,8 @@ export async function linkBucket(
   });
   const log = given.log === DEFAULT_LOG ? STANDARD_ERROR : given.log;
   const limitBytes = given.isCommand ? containerBytesFor(given.settings) : undefined;
-  const sizes = bufferSizes(bucketShare(limitBytes ?? Infinity));
-  const bucket = new Bucket({ store, sealer, runtime, log, sizes });
+  const bufferShare = bucketShare(limitBytes ?? Infinity);
+  const bucket = new Bucket({ store, sealer, runtime, log, bufferShare });
   log.info(roleText(use), { encrypted: key !== undefined });
   for (const warning of warnings) log.warn(warning);
   return {
