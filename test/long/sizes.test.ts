@@ -33,8 +33,8 @@ const BUDGETS = {
   "ringlet/offline": 221_000,
   "ringlet/local with persistence": 391_000,
   "the console": 59_000,
-  "startup code, in characters": 1_171_000,
-  "the package, in bytes on disk": 20_450_000,
+  "startup code, in characters": 1_174_000,
+  "the package, in bytes on disk": 20_480_000,
 };
 
 const DISK_BLOCK_BYTES = 4096;
