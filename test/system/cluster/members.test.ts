@@ -21,7 +21,7 @@ import { nodeLinkCrypto } from "../../../src/runtime/node/cluster/link-crypto.ts
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { openLmdb } from "../../../src/runtime/node/disk/lmdb-persistence.ts";
-import { endOfTurn } from "../../../src/runtime/node/net/end-of-turn.ts";
+import { turnEnds } from "../../../src/runtime/node/net/end-of-turn.ts";
 import { tcpTransport } from "../../../src/runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { loadKernel } from "../../../src/runtime/node/wasm/kernel.ts";
@@ -176,7 +176,7 @@ async function memberHere(
   persistence?: Persistence,
 ): Promise<RingletNode> {
   const node = new RingletNode({
-    runtime: { ...nodeRuntime, endOfTurn: endOfTurn() },
+    runtime: { ...nodeRuntime, ...turnEnds() },
     kernel: loadKernel(),
     log: SILENT,
     settings: {},

@@ -125,7 +125,8 @@ export async function exhaustServer(run?: RunOptions, meanwhile = async () => {}
   const send = await session(node.port);
   const agent = new Agent({ keepAlive: true });
   onTestFinished(() => agent.destroy());
-  await page(`${node.statsUrl}/healthz`, agent);
+  // This opens the connection without loading any code. A health check would close it.
+  await page(`${node.statsUrl}/unknown`, agent);
   expect(node.stderr).toBe("");
 
   await node.inject("exhaust");

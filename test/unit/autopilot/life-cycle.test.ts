@@ -278,7 +278,8 @@ describe("a crash", () => {
       true,
       (owner) => {
         owner.crash("process");
-        deployment.world.schedule(5, "address is removed", () => deployment.cut([owner]));
+        // The resets of its connections arrive first, despite the network's jitter.
+        deployment.world.schedule(20, "address is removed", () => deployment.cut([owner]));
       },
     ],
     ["is blocked", false, (owner) => owner.process.pause()],
