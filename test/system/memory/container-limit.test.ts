@@ -11,6 +11,7 @@ import { memoryText } from "../../../src/cli/status/standalone.ts";
 import { linkBucket } from "../../../src/runtime/node/bucket/bucket-link.ts";
 import { readBucketSettings } from "../../../src/runtime/node/bucket/bucket-settings.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
+import { processBuffers } from "../../../src/runtime/node/process-buffers.ts";
 import { requireContainerFor } from "../../../src/runtime/node/server-container.ts";
 import { LogMemory } from "../../../src/strict/log/log-memory.ts";
 import { testDirectory } from "../helpers/certificates.ts";
@@ -269,6 +270,27 @@ it.each([
   const requestLimit = () => client.config("GET", "client-query-buffer-limit");
   await expect.poll(requestLimit).toContain(String(8 * MIB));
   expect(await client.config("GET", "hint-bytes")).toContain(String(16 * MIB));
+});
+
+it("a strict node gives its clients an eighth of the free memory", async () => {
+  const { node, leaveFree } = await start({ strict: "all" }, { mebibytes: 1024 });
+  leaveFree(200 * MIB);
+  const { settings } = node.served.node;
+  // Beside a command, 164 MiB are free, which is rounded down to 128 MiB.
+  await expect.poll(() => settings.get("inFlightBudgetBytes")).toBe(16 * MIB);
+});
+
+it("frees the unused buffers of the process when the container is short of memory", async () => {
+  const { node, leaveFree } = await start({});
+  const { store } = node.served.node;
+  const pool = processBuffers();
+  pool.give(pool.take(MIB));
+  store.containerLimit!.tick(store);
+  expect(pool.freeBytes).toBeGreaterThanOrEqual(MIB);
+  leaveFree(20 * MIB);
+  store.containerLimit!.expire();
+  store.containerLimit!.tick(store);
+  expect(pool.freeBytes).toBe(0);
 });
 
 it("holds less garbage only while the container is nearly full", async () => {
