@@ -56,7 +56,7 @@ export interface BucketParts {
    */
   readonly retryMs?: number | undefined;
   readonly sizes?: Partial<typeof BUCKET_SIZES> | undefined;
-  /** The share of their usual sizes that objects and buffers get. Defaults to 1. */
+  /** Scales the sizes of uploaded objects and of buffers, for a small container. Defaults to 1. */
   readonly bufferShare?: number | undefined;
 }
 

@@ -8,8 +8,8 @@ const CLIENTS_SHARE = 1 / 4;
 /** However full a container is, a request or a reply may have this size. */
 const MIN_BUFFER_BYTES = 8 * 1024 * 1024;
 /**
- * The process can grow by this multiple of the budget of all clients. A strict write is also copied
- * into a batch, into the Raft log and for the disk.
+ * The memory to allow for each byte of --in-flight-budget. Strict databases need more, because they
+ * copy each write into a batch, into the Raft log and into a buffer for the disk.
  */
 const BUDGET_GROWTH = { usual: 2, strict: 8 } as const;
 const MIN_BUDGET_BYTES = 4 * 1024 * 1024;

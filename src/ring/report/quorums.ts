@@ -46,7 +46,7 @@ export interface Fault {
    */
   readonly kind: "slow" | "behind" | "returning" | "failed" | "absent";
   readonly isOfMemory?: true;
-  /** Set if the fault concerns only the member's clients, so that its copy of the data still counts. */
+  /** Set if the member serves no clients, but still stores data. Its copy then counts. */
   readonly isOfClients?: true;
 }
 
