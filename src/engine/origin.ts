@@ -12,6 +12,6 @@ export interface Origin {
   isRefused?: boolean;
   /** Returns true if the client knows only the errors of a standalone server (plain-errors.ts). */
   isPlain?: (() => boolean) | undefined;
-  /** True for a member's own probes, which the metrics of client requests leave out. */
+  /** True for the members' own requests, such as probes, which the statistics of clients leave out. */
   readonly isProbe?: boolean;
 }

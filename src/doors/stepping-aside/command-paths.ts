@@ -68,7 +68,8 @@ export class CommandPaths {
       // A member that loads or copies its first state is not ready for that reason.
       if (!isReady)
         return this.areStrictOut() || (this.#wasReady && hasState) ? "failed" : "declined";
-      return resultOf(await strict.runFor({ ...NOBODY, reads: "logged" }, CHEAP_READ, true));
+      const client = { ...NOBODY, reads: "logged", origin: PROBE } as const;
+      return resultOf(await strict.runFor(client, CHEAP_READ, true));
     };
     if (map === undefined) return [this.#path("strict", "strict", probeOwn)];
     return map.all.map(({ number }) =>

@@ -118,6 +118,7 @@ export class ShardServer {
         return served.cancelledBy === "caller" && standIn.onBlocked === undefined;
       },
       untilChecked: this.#parts.untilCaughtUp,
+      isProbe: call.caller.id === NOBODY.id,
     };
     if (call.kind === "requests") {
       const replies = await this.#runRequests(served, standIn);

@@ -356,13 +356,15 @@ export class Proposals implements ProposalTaker {
   }
 
   /**
-   * Returns `count` copies of the error reply, and counts each as an error. Rethrows any error that
-   * is not a StrictError. `client` is required if the command may have been forwarded to this shard.
+   * Returns `count` copies of the error reply, and counts each as an error unless it answers a probe.
+   * Rethrows any error that is not a StrictError. `client` is required if the command may be a probe,
+   * or may have been forwarded to this shard.
    */
   errorReplies(error: unknown, count: number, client?: ProposalClient): Uint8Array {
     if (!(error instanceof StrictError)) throw error;
     if (isSlotsMoved(error)) client?.onSlotsMoved?.();
     const replies = TEXT.encode(`-${error.message.replace(/[\r\n]/g, " ")}\r\n`.repeat(count));
+    if (client?.origin?.isProbe === true) return replies;
     for (let left = count; left > 0; left--) this.#parts.machine.onError(replies);
     return replies;
   }
@@ -440,7 +442,7 @@ export class Proposals implements ProposalTaker {
   #perform(proposal: Proposal, client?: ProposalClient): Uint8Array | Promise<Uint8Array> {
     if (this.#isLocal(proposal)) return this.#read(proposal).slice();
     const { outageReason } = this.#parts.member;
-    if (outageReason !== undefined) return this.errorReplies(notRun(outageReason), 1);
+    if (outageReason !== undefined) return this.errorReplies(notRun(outageReason), 1, client);
     const isRead = this.#needsNoLog(proposal);
     const replies = isRead ? this.#readNow(proposal) : undefined;
     if (replies !== undefined) return replies.slice();
