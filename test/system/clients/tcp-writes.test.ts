@@ -1,6 +1,6 @@
 /** Tests a listener's TCP writes to a client that reads at its own pace. */
 import { once } from "node:events";
-import { connect, type Socket } from "node:net";
+import { connect, Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import { afterAll, expect, test, vi } from "vitest";
 import { listenTcp } from "../../../src/runtime/node/net/tcp.ts";
@@ -172,4 +172,15 @@ test("a client that reads while long replies are written gets all of them", asyn
   stream.end();
   expect(await told).toEqual([{ bytes: 100_000_000, wrong: 0 }]);
   await reader.terminate();
+});
+
+test("a reply that the operating system accepts at once bypasses the socket's queue", async () => {
+  const { socket, client } = await dial();
+  const write = vi.spyOn(Socket.prototype, "write");
+  const answer = once(socket, "data");
+  client.stream.write(Buffer.from("direct"));
+  expect(String((await answer)[0])).toBe("direct");
+  // Sockets have no file descriptor on Windows.
+  expect(write).toHaveBeenCalledTimes(process.platform === "win32" ? 1 : 0);
+  socket.destroy();
 });

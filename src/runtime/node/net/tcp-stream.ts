@@ -8,8 +8,8 @@ import type { ClosingReason } from "../../../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../../../transport/stream.ts";
 import { processBuffers } from "../process-buffers.ts";
 import { clearTimeout, setTimeout } from "../real-time.ts";
+import { directHandleOf, type SocketHandle, writeDirectly } from "./direct-write.ts";
 import { GatheredReplies } from "./gathered-replies.ts";
-import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts";
 
 /**
  * The maximum size of one read. It is large enough for a pipeline of large values, and still fits
@@ -18,8 +18,6 @@ import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts"
 export const READ_BYTES = 192 * 1024;
 /** Longer output is queued in parts of this size, whose buffers fit any later output. */
 const PART_BYTES = 1024 * 1024;
-/** From this length on, a copy costs more than asking the OS first how much it accepts. */
-const MIN_IN_PLACE_BYTES = 32 * 1024;
 /** How long a connection may stay half-open after end(), in ms. */
 export const CLOSE_GRACE_MS = 2000;
 
@@ -30,7 +28,6 @@ export const CLOSE_GRACE_MS = 2000;
 export class SharedBuffers {
   readonly read = new Uint8Array(READ_BYTES);
   readonly received = new Views(this.read);
-  readonly parts = new WriteParts();
   /** Set only for client connections, whose replies are batched. */
   readonly replies: GatheredReplies | undefined;
   readonly #pool = processBuffers();
@@ -80,8 +77,10 @@ export class TcpStream implements ByteStream {
   readonly #accepted: Socket | undefined;
   #socket: Socket;
   #handler: StreamHandler | undefined;
-  /** Writes directly to the handle. Undefined with TLS, or if the runtime does not support it. */
-  #writer: HandleWriter | undefined;
+  /** The handle for direct writes. Undefined with TLS, or if the runtime does not support them. */
+  #handle: SocketHandle | undefined;
+  /** False if the socket has no queued bytes, which is faster to check than its queue. */
+  #mayHaveQueue = false;
   /** True after end() or destroy(). Nothing more is written. */
   #ending = false;
   #isStopping = false;
@@ -127,8 +126,8 @@ export class TcpStream implements ByteStream {
       allowHalfOpen: true,
       onread: {
         buffer: buffers.read,
-        callback: (length, bytes) => {
-          stream?.receivedBytes(bytes.subarray(0, length));
+        callback: (length) => {
+          stream?.receivedBytes(buffers.received.first(length));
           return true;
         },
       },
@@ -148,8 +147,7 @@ export class TcpStream implements ByteStream {
   }
 
   get bufferedBytes(): number {
-    const writer = this.#writer;
-    return writer === undefined ? this.#socket.writableLength : writer.bufferedBytes;
+    return this.#mayHaveQueue ? this.#socket.writableLength : 0;
   }
 
   get writeProgress(): number {
@@ -160,14 +158,9 @@ export class TcpStream implements ByteStream {
     this.#handler = handler;
     const accepted = this.#accepted;
     const adopted = accepted && adopt(accepted, this.#buffers.read, (length) => this.#read(length));
-    const reading = adopted?.socket;
-    if (adopted !== undefined) this.#socket = adopted.socket;
+    if (adopted !== undefined) this.#socket = adopted;
     const socket = this.#socket;
-    const handle = accepted === undefined && !this.isEncrypted ? handleOf(socket) : adopted?.handle;
-    if (handle !== undefined) {
-      const { parts } = this.#buffers;
-      this.#writer = new HandleWriter(socket, handle, parts, () => handler.drained());
-    }
+    if (!this.isEncrypted) this.#handle = directHandleOf(socket);
     let failure: Error | undefined;
     socket.on("end", () => handler.ended());
     socket.on("drain", () => handler.drained());
@@ -180,7 +173,7 @@ export class TcpStream implements ByteStream {
       if (accepted !== undefined && socket !== accepted) accepted.destroy();
       handler.closed(failure);
     });
-    if (reading !== undefined) return;
+    if (adopted !== undefined) return;
     // An outbound socket without TLS already reads into the shared buffer.
     if (accepted !== undefined || this.isEncrypted) {
       socket.on("data", (bytes: Buffer) => handler.received(bytes));
@@ -207,17 +200,15 @@ export class TcpStream implements ByteStream {
 
   /** Like write(), but bypasses reply batching. */
   send(bytes: Uint8Array): void {
-    const writer = this.#writer;
     let rest = bytes;
-    if (writer !== undefined && !this.#ending && writer.isFree) {
-      if (bytes.length >= MIN_IN_PLACE_BYTES) {
-        rest = bytes.subarray(writer.writeInPlace(bytes));
-        if (rest.length === 0) return;
-      }
-      if (writer.write(rest)) return;
+    if (this.#handle !== undefined && !this.#ending && this.bufferedBytes === 0) {
+      this.#mayHaveQueue = false;
+      const written = writeDirectly(this.#handle, bytes);
+      if (written === bytes.length) return;
+      rest = bytes.subarray(written);
     }
     if (!this.#socket.writable) return;
-    writer?.useSocket();
+    this.#mayHaveQueue = true;
     // Write a copy, because the caller may overwrite the bytes before the OS has accepted them.
     this.#buffers.write(this.#socket, rest);
   }
@@ -278,15 +269,6 @@ export function whenQuiet(
   setTimeout(check, CLOSE_GRACE_MS).unref();
 }
 
-/**
- * Returns the native handle of a connected socket, or undefined if it does not support direct
- * writes.
- */
-function handleOf(socket: Socket): SocketHandle | undefined {
-  const { _handle: handle } = socket as Socket & { _handle?: SocketHandle | null };
-  return typeof handle?.writeBuffer === "function" ? handle : undefined;
-}
-
 /** Returns the bytes of a socket's current write that the OS has not accepted, or 0 if unknown. */
 export function queuedInHandle(socket: object): number {
   type Handle = Partial<SocketHandle> & { _parent?: Partial<SocketHandle> };
@@ -325,15 +307,14 @@ function adopt(
   accepted: Socket,
   buffer: Uint8Array,
   callback: (length: number) => boolean,
-): { socket: Socket; handle: SocketHandle } | undefined {
+): Socket | undefined {
   const owner = accepted as Socket & { _handle?: AdoptedHandle | null };
   const handle = owner._handle;
   const isKnown = typeof handle?.useUserBuffer === "function" && handle.writeQueueSize === 0;
   if (!isKnown) return undefined;
   const options: AdoptingOptions = { handle, allowHalfOpen: true, onread: { buffer, callback } };
   owner._handle = null;
-  const socket = new Socket(options as ConstructorParameters<typeof Socket>[0]);
-  return { socket, handle };
+  return new Socket(options as ConstructorParameters<typeof Socket>[0]);
 }
 
 export function hostPort(host = "", port = 0): string {
