@@ -21,6 +21,7 @@ import { allowHeapGrowth } from "./heap-growth.ts";
 import { leaveFirst } from "./leave-first.ts";
 import { openLog } from "./log.ts";
 import { warnOfOpenListeners } from "./open-listeners.ts";
+import { delayOptimizingCompiler } from "./optimizing-compiler.ts";
 import { print } from "./output.ts";
 import { readyLine } from "./ready-line.ts";
 import { Reload } from "./reload.ts";
@@ -219,6 +220,7 @@ export async function start(
       true,
     );
     if (node.served.node.ring !== undefined) allowHeapGrowth();
+    delayOptimizingCompiler();
     return node;
   } catch (error) {
     throw cannotServe(error, supervised ? undefined : options);

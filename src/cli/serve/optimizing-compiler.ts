@@ -1,0 +1,19 @@
+// Delays TurboFan, the last tier of V8's compilers. A request passes hundreds of short functions, which
+// the tier below, Maglev, runs as fast unless the server is saturated. Compiling them again would take
+// a tenth of the processor time of a moderate load. The flag applies to the whole process, so embedded
+// nodes never set it.
+
+const FLAG = "--invocation-count-for-turbofan";
+/** V8's default is 3,000. A saturated server reaches this number within a second. */
+const INVOCATIONS = 40_000;
+/** Earlier versions of Node.js run without Maglev. */
+const FIRST_MAJOR = 24;
+
+/** Leaves the flag as it is if the command line of Node.js sets it. */
+export function delayOptimizingCompiler(): void {
+  const { versions, execArgv } = process;
+  if ("bun" in versions || "deno" in versions) return;
+  if (Number.parseInt(versions.node, 10) < FIRST_MAJOR) return;
+  if (execArgv.some((word) => word.replaceAll("_", "-").startsWith(FLAG))) return;
+  process.getBuiltinModule("node:v8").setFlagsFromString(`${FLAG}=${INVOCATIONS}`);
+}
