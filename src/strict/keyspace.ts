@@ -237,6 +237,10 @@ export class StrictKeyspace implements Keyspace {
     return isStrictIn(this.#parts.databases, database);
   }
 
+  get coversAll(): boolean {
+    return this.#parts.databases.size === DATABASES;
+  }
+
   get databaseCount(): number {
     return this.databaseWait?.count ?? this.#parts.machine.databaseCount;
   }
@@ -302,7 +306,7 @@ export class StrictKeyspace implements Keyspace {
   }
 
   get series(): StrictSeries | undefined {
-    return this.#parts.databases.size === DATABASES ? this.#series : undefined;
+    return this.coversAll ? this.#series : undefined;
   }
 
   catchUp(): Promise<void> {
@@ -369,8 +373,7 @@ export class StrictKeyspace implements Keyspace {
     const name = fullName === "debug" ? `debug ${args.word(1)}` : fullName;
     const isOnKeys = facts.keys.first !== 0 || ON_OWN_TABLE.has(name);
     if (ofSession !== undefined && isOnKeys && !OWN_WAY.has(name)) {
-      const hasOthers = this.#parts.databases.size < DATABASES;
-      const advice = ALTERNATIVES.get(name) ?? (hasOthers && "a database that is not strict");
+      const advice = ALTERNATIVES.get(name) ?? (!this.coversAll && "a database that is not strict");
       throw new CommandError(
         `ERR strict databases do not support '${name}' yet; nothing was done${advice ? `. Use ${advice}` : ""}`,
       );

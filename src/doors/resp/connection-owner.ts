@@ -43,7 +43,10 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection> 
       readonly tracking: Tracking;
       readonly ring?: Pick<RingKeyspace, "forward" | "openPipeline"> | undefined;
     };
-  /** In a ring, holds back replies until other nodes have acknowledged them. */
+  /**
+   * Holds back the replies of ring databases until other nodes have acknowledged them. Undefined if a
+   * new connection cannot use such a database.
+   */
   readonly gate: ReplyGate | undefined;
   /** Measures the commands on the fast paths. */
   readonly meter: ChunkMeter;

@@ -40,6 +40,7 @@ import { MAX_AHEAD_BYTES, RespOutput } from "./output.ts";
 import { PendingInput, splitParts } from "./pending-input.ts";
 import { PipelineSlice } from "./pipeline-slice.ts";
 import { isReadOnlyInput } from "./read-only-input.ts";
+import type { ReplyGate } from "./reply-gate.ts";
 import { SkippedReplies } from "./skipped-replies.ts";
 
 /** Text encoder for the few replies that do not come from a writer. */
@@ -52,6 +53,7 @@ export class RespConnection
   readonly kernelConnection: number;
   readonly role: OwnRole | undefined;
   readonly output: RespOutput<RespConnection>;
+  readonly gate: ReplyGate | undefined;
   readonly #isHidden: boolean;
   readonly #door: ConnectionOwner<RespConnection>;
   readonly #pending: PendingInput;
@@ -120,6 +122,7 @@ export class RespConnection
     this.role = role;
     this.#isHidden = isHidden(role);
     this.#door = door;
+    this.gate = door.gate;
     this.#hasPace = hasPace;
     this.#meter = new ConnectionMeter(door.meter, session);
     this.#pending = new PendingInput(door.inputBlocks, () => door.memory.countInput(this));
@@ -185,7 +188,7 @@ export class RespConnection
 
   /** Returns true if replies are waiting for other nodes. */
   #isGated(): boolean {
-    return this.#door.gate?.isGated(this.kernelConnection) === true;
+    return this.gate?.isGated(this.kernelConnection) === true;
   }
 
   /** True if the client receives push messages. */
@@ -393,10 +396,10 @@ export class RespConnection
    * command on the host waits, because it may turn replies on while earlier replies are still pending.
    */
   #untilGateOpens(args: Arguments, isInTransaction: boolean): Promise<void> | undefined {
-    if (this.#door.gate === undefined) return undefined;
+    if (this.gate === undefined) return undefined;
     const waits = this.#isMuted || (!isInTransaction && args.word(0).endsWith("publish"));
     if (!waits || !this.#isGated()) return undefined;
-    return this.#door.gate!.settled(this.kernelConnection);
+    return this.gate!.settled(this.kernelConnection);
   }
 
   /** Decides how the input after a command on the host runs, and whether output is held for it. */
@@ -514,7 +517,7 @@ export class RespConnection
     this.session.observer?.sending(bytes);
     if (this.#isMuted) return;
     if (!isGated) this.write(bytes);
-    else if (this.output.isOpen) this.#door.gate!.append(this.kernelConnection, bytes);
+    else if (this.output.isOpen) this.gate!.append(this.kernelConnection, bytes);
   }
 
   protected override write(output: Uint8Array): void {
@@ -680,7 +683,7 @@ export class RespConnection
 
   /** Waits for the gate, which discards the replies if the client disconnects. */
   async #untilReleased(deferred: DeferredMessages): Promise<void> {
-    await this.#door.gate!.settled(this.kernelConnection);
+    await this.gate!.settled(this.kernelConnection);
     deferred.flush();
     this.#endDeferring();
   }

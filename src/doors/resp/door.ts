@@ -70,7 +70,7 @@ type Trust = boolean | OwnRole;
 export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly dispatcher: Dispatcher;
   driver: RequestDriver;
-  readonly gate: ReplyGate | undefined;
+  gate: ReplyGate | undefined;
   readonly pace: Pace;
   readonly meter: ChunkMeter;
   readonly inputBlocks: InputBlocks;
@@ -108,6 +108,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     this.driver = driver;
     parts.dispatcher.onStrict((strict) => {
       this.driver = (parts.dispatcher.forwarding ?? strict).inFrontOf(driver);
+      if (strict.coversAll) this.gate = undefined;
     });
     ring?.replies.onRelease(this);
     this.#open = new OpenConnections(parts.limits);

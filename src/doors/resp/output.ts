@@ -16,6 +16,7 @@ import { PushBacklog, startsBacklog } from "../push-backlog.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import { ExpectedReply } from "./expected-reply.ts";
 import { HeldOutput } from "./held-output.ts";
+import type { ReplyGate } from "./reply-gate.ts";
 import type { Forecast, RequestKey } from "./reply-sizes.ts";
 import { SubscriptionChanges } from "./subscription-changes.ts";
 
@@ -25,6 +26,7 @@ export const MAX_AHEAD_BYTES = 1024 * 1024;
 /** The parts of a connection that its output uses. */
 export interface OutputClient extends Holder {
   readonly session: ClientState;
+  readonly gate: ReplyGate | undefined;
   /** Sends encoded pushes after the replies so far. */
   sendPush(bytes: Uint8Array): void;
   giveUp(error: unknown): void;
@@ -99,7 +101,7 @@ export class RespOutput<Client extends OutputClient> extends ClientOutput {
   }
 
   get #gatedBytes(): number {
-    return this.#door.gate?.waitingBytes(this.#client.session.kernelConnection) ?? 0;
+    return this.#client.gate?.waitingBytes(this.#client.session.kernelConnection) ?? 0;
   }
 
   get #heldBytes(): number {
