@@ -52,14 +52,17 @@ const MAX_ERROR_KINDS = 128;
 /** The maximum length of an error code. */
 const MAX_ERROR_CODE = 32;
 
+const numbersByName = (names: readonly string[]): ReadonlyMap<string, number> =>
+  new Map(names.map((name, number) => [name, number]));
+
 export class Statistics {
   readonly #store: EmbeddedStore;
   #added: AddedCounters | undefined;
   readonly #clients: ClientRegistry;
   /** The statistics that are not about commands. */
   readonly activity: NodeActivity;
-  /** The commands that the kernel counts, by number. A ring adds those that its kernel forwards. */
-  kernelNames: readonly string[] = KERNEL_COMMANDS;
+  #kernelNames: readonly string[] = KERNEL_COMMANDS;
+  #kernelNumbers = numbersByName(KERNEL_COMMANDS);
   /** Returns the number of writes of memcached clients, which are not commands. */
   memcachedWrites = (): number => 0;
   /** Commands that the host ran. */
@@ -84,6 +87,16 @@ export class Statistics {
     this.#store = node.store;
     this.#clients = node.clients;
     this.activity = new NodeActivity(node);
+  }
+
+  /** The commands that the kernel counts, by number. A ring adds those that its kernel forwards. */
+  get kernelNames(): readonly string[] {
+    return this.#kernelNames;
+  }
+
+  set kernelNames(names: readonly string[]) {
+    this.#kernelNames = names;
+    this.#kernelNumbers = numbersByName(names);
   }
 
   /** Includes the counters of the strict databases from now on. */
@@ -142,8 +155,8 @@ export class Statistics {
 
   /** Returns the kernel's counters for a command since the last reset. */
   kernelCounts(name: string): KernelCounts {
-    const number = this.kernelNames.indexOf(name);
-    if (number === -1) return NO_CALLS;
+    const number = this.#kernelNumbers.get(name);
+    if (number === undefined) return NO_CALLS;
     const now = this.#kernelCountsEver(number);
     const before = this.#kernelAtReset[number] ?? NO_CALLS;
     return {
@@ -166,8 +179,8 @@ export class Statistics {
   uncountKernelCall(name: string, reply: Uint8Array): void {
     // The kernel counts an OOM error as a rejection, and not as a call.
     if (reply[0] === MINUS && latin1(reply, 1, 3) === "OOM") return;
-    const number = this.kernelNames.indexOf(name);
-    if (number < 0) return;
+    const number = this.#kernelNumbers.get(name);
+    if (number === undefined) return;
     this.#repeatedCalls.set(number, (this.#repeatedCalls.get(number) ?? 0) + 1);
   }
 

@@ -86,17 +86,18 @@ export function infoText(
 ): string {
   const isOpenPort = session !== undefined && host.clustering.ports.isOpenSentinel(session);
   const isLimited = isOpenPort || session?.ticket?.grant.isAdmin === false;
-  return sectionsFor(host, asked, session)
-    .map((section) => {
-      const lines = (section === keyspace ? keyspaceWith(ofShards) : section)
-        .lines(host, session)
-        .filter(
-          ([name]) => !isLimited || PUBLIC_FIELDS.has(name) || (isOpenPort && section === sentinel),
-        )
-        .map(([name, value]) => `${name}:${value}\r\n`);
-      return `# ${section.title}\r\n${lines.join("")}`;
-    })
-    .join("\r\n");
+  let text = "";
+  for (const section of sectionsFor(host, asked, session)) {
+    const showsAll = !isLimited || (isOpenPort && section === sentinel);
+    const lines = (section === keyspace ? keyspaceWith(ofShards) : section).lines(host, session);
+    text += `${text === "" ? "" : "\r\n"}# ${section.title}\r\n`;
+    // INFO seldom runs often enough to be optimized, and until then iterators are slow.
+    for (let i = 0; i < lines.length; i++) {
+      const line = lines[i]!;
+      if (showsAll || PUBLIC_FIELDS.has(line[0])) text += `${line[0]}:${line[1]}\r\n`;
+    }
+  }
+  return text;
 }
 
 function sectionsFor(
