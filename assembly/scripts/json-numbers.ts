@@ -79,6 +79,15 @@ function wordLength(at: u32, from: u32): u32 {
 const EXACT_DIGITS: i32 = 15;
 
 export function numberOf(at: u32, length: u32): f64 {
+  const number = shortDecimalOf(at, length);
+  return isNaN(number) ? readNumber(at, length) : number;
+}
+
+/**
+ * Parses up to EXACT_DIGITS digits, with an optional minus sign and decimal point. Returns NaN for
+ * any other text.
+ */
+export function shortDecimalOf(at: u32, length: u32): f64 {
   let from = at;
   const end = at + length;
   const isNegative = load<u8>(from) == 45;
@@ -88,13 +97,14 @@ export function numberOf(at: u32, length: u32): f64 {
   let behindPoint = -1;
   for (; from < end; from++) {
     const byte = <u32>load<u8>(from);
-    if (byte == 46) behindPoint = 0;
-    else if (!isDigit(byte) || ++digits > EXACT_DIGITS) return readNumber(at, length);
+    if (byte == 46 && behindPoint < 0) behindPoint = 0;
+    else if (!isDigit(byte) || ++digits > EXACT_DIGITS) return NaN;
     else {
       value = value * 10 + byte - 48;
       if (behindPoint >= 0) behindPoint++;
     }
   }
+  if (digits == 0) return NaN;
   let divisor: f64 = 1;
   for (; behindPoint > 0; behindPoint--) divisor *= 10;
   const result = <f64>value / divisor;

@@ -2,6 +2,7 @@
 // compiled for 32 bits.
 
 import { beginText, expect, putByte, putBytes, putText, putTo, setRaiser, textLength, textNext, textStart } from "./buffers";
+import { shortDecimalOf } from "./json-numbers";
 import {
   call,
   checkany,
@@ -16,6 +17,7 @@ import {
   pushvalue,
   rawgeti,
   REGISTRY,
+  STRING,
   tolstring,
   tonumber,
   type,
@@ -215,7 +217,15 @@ export function toNumber(state: u32): i32 {
   const base = type(state, 2) <= NIL ? 10 : <i32>(<i64>checknumber(state, 2));
   if (base == 10) {
     checkany(state, 1);
-    if (isnumber(state, 1) != 0) pushnumber(state, tonumber(state, 1));
+    // Lua's strtod() is slow, because it emulates 128-bit floating point.
+    let number: f64 = NaN;
+    if (type(state, 1) == STRING) {
+      const text = tolstring(state, 1, <u32>LENGTH);
+      number = shortDecimalOf(text, load<u32>(LENGTH));
+    }
+    if (isNaN(number)) number = tonumber(state, 1);
+    // Lua also returns 0 for a value that is not a number.
+    if (number != 0 || isnumber(state, 1) != 0) pushnumber(state, number);
     else pushnil(state);
     return 1;
   }

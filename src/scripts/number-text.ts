@@ -1,5 +1,8 @@
 // Formats numbers for scripts in the same way as Redis and C.
 
+/** Every decimal number with at most this many digits survives a conversion to a double and back. */
+const EXACT_DIGITS = 15;
+
 /**
  * Returns the shortest text that round-trips, in the format of Redis replies: 0.1, 1e+20, 1.5e-7.
  */
@@ -24,6 +27,12 @@ export function shortestText(value: number): string {
 export function preciseText(value: number, precision: number): string {
   if (!Number.isFinite(value)) return nameOf(value);
   if (value === 0) return Object.is(value, -0) ? "-0" : "0";
+  const size = Math.abs(value);
+  if (precision <= EXACT_DIGITS && size >= 1e-4 && size < 1e21) {
+    // Both C and JavaScript write this range without an exponent, if the digits fit the precision.
+    const shortest = String(value);
+    if (shortest.length <= precision) return shortest;
+  }
   const [sign, allDigits, power] = partsOf(value.toExponential(precision - 1));
   const digits = allDigits.replace(/0+$/, "");
   if (power < -4 || power >= precision) {
