@@ -76,6 +76,7 @@ export { connectionLevels, connectionOpen } from "./kernel/connection";
 export { contextClose, contextOpen, inputReserve } from "./kernel/context";
 export { holdStamp, observeStamp, setCountsFrequency, setNodeIndex, setNow } from "./kernel/clock";
 export { callsBelow, callsOf, failedOf, rejectedOf } from "./kernel/calls";
+export { countOnes } from "./kernel/commands/bits";
 export { digestsBuild, digestsList, digestsListed, digestsOpen, digestsRead, digestsVisited } from "./kernel/table/digests";
 export { feed, resume, scan } from "./kernel/feed";
 export { rulesAddress } from "./kernel/rules";

@@ -57,6 +57,7 @@ export { connectionGive as connectionClose, connectionOpen } from "./kernel/conn
 export { contextClose, contextOpen, inputReserve } from "./kernel/context";
 export { followStamp, holdStamp, observeStamp, setAccessTime, setCountsFrequency, setLoading, setNodeIndex, setNow } from "./kernel/clock";
 export { callsBelow, callsOf, failedOf, rejectedOf } from "./kernel/calls";
+export { countOnes } from "./kernel/commands/bits";
 export { feed, resume, scan } from "./kernel/feed";
 export { skipUnexpiring } from "./kernel/read-expiry";
 export { rulesAddress } from "./kernel/rules";

@@ -16,12 +16,15 @@ let rangeEnd: u32 = 0;
 export function commandBitcount(argv: u32, argc: u32, hash: u32): i32 {
   if (!openRange(argv, argc, hash, 2)) return HOST;
   if (value == 0) return answer(0);
-  const end = rangeEnd;
-  let at = rangeStart;
+  return answer(countOnes(rangeStart, rangeEnd));
+}
+
+/** Counts the set bits from `at` up to `end`, which must be less than 256 MiB apart. */
+export function countOnes(at: u32, end: u32): u32 {
   let ones: u64 = 0;
   for (; end - at >= 8; at += 8) ones += popcnt(load<u64>(at));
   for (; at < end; at++) ones += popcnt(<u64>load<u8>(at));
-  return answer(ones);
+  return <u32>ones;
 }
 
 export function commandBitpos(argv: u32, argc: u32, hash: u32): i32 {

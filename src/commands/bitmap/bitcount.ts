@@ -51,7 +51,7 @@ function readRange({ args }: Call, length: number): Range | undefined {
 function* countIn(keys: CommandKeys, range: Range): Computation<number> {
   let count = 0;
   for (const part of partsOf(range)) {
-    count += countOnes(keys.database.value(findString(keys, 1)), part);
+    count += countOnes(keys.store.kernel, keys.database.value(findString(keys, 1)), part);
     if (part.last < range.last) yield;
   }
   return count;

@@ -2,6 +2,7 @@
 // in bits, include both ends, and must lie within the string. Long ranges are processed in 32-bit
 // words.
 
+import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { Range } from "../parse.ts";
 
 export function getBit(bytes: Uint8Array, bit: number): 0 | 1 {
@@ -16,12 +17,13 @@ export function setBit(bytes: Uint8Array, bit: number, value: 0 | 1): void {
   bytes[at] = value === 1 ? byte | mask : byte & ~mask;
 }
 
-/** Counts the set bits in a range. */
-export function countOnes(bytes: Uint8Array, range: Range): number {
+/** Counts the set bits in a range of a string in the kernel's memory. */
+export function countOnes(kernel: KernelExports, bytes: Uint8Array, range: Range): number {
   const { first, last } = byteRange(range);
-  if (first === last) return onesOf(bytes[first]! & firstMask(range) & lastMask(range));
-  const edges = onesOf(bytes[first]! & firstMask(range)) + onesOf(bytes[last]! & lastMask(range));
-  return edges + countWhole(bytes, first + 1, last);
+  const whole = kernel.countOnes(bytes.byteOffset + first, bytes.byteOffset + last + 1);
+  return (
+    whole - onesOf(bytes[first]! & ~firstMask(range)) - onesOf(bytes[last]! & ~lastMask(range))
+  );
 }
 
 /** Returns the position of the first bit in a range that equals `value`, or -1. */
@@ -56,22 +58,10 @@ function skipBytes(bytes: Uint8Array, value: number, start: number, end: number)
   return at;
 }
 
-/** Counts the set bits in the bytes from `start` to `end` - 1. */
-function countWhole(bytes: Uint8Array, start: number, end: number): number {
-  const { from, to } = alignedPart(bytes, start, end);
+function onesOf(byte: number): number {
   let count = 0;
-  for (let at = start; at < from; at++) count += onesOf(bytes[at]!);
-  const words = wordsOf(bytes, from, to);
-  for (let i = 0; i < words.length; i++) count += onesOf(words[i]!);
-  for (let at = to; at < end; at++) count += onesOf(bytes[at]!);
+  for (let rest = byte; rest !== 0; rest &= rest - 1) count++;
   return count;
-}
-
-/** Counts the set bits in a 32-bit word by summing pairs, nibbles and bytes. */
-function onesOf(word: number): number {
-  const pairs = word - ((word >>> 1) & 0x55555555);
-  const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
-  return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
 /**

@@ -85,6 +85,8 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   callsBelow(end: number): number;
   failedOf(command: number): number;
   rejectedOf(command: number): number;
+  /** Counts the set bits from the address `start` up to `end`, which are less than 256 MiB apart. */
+  countOnes(start: number, end: number): number;
 
   takePages(count: number, align: number): number;
   freePages(address: number, count: number): void;
