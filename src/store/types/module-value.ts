@@ -7,6 +7,11 @@ import { Elements } from "../elements.ts";
 import type { ValueType } from "./value-type.ts";
 
 const PAGE_BYTES = 65536;
+/**
+ * The kernel stores a large value a few bytes after the start of a page. On AMD processors, older
+ * versions of glibc copy 15 times slower if the offset of the source is up to 31 bytes lower.
+ */
+const SKEW_BYTES = 256;
 const NOTHING = new Uint8Array(0);
 
 /** The value at a key, which may be missing. The key must stay in linear memory while it is used. */
@@ -73,15 +78,17 @@ export class ModuleValue {
       bytes.byteOffset !== 0 && bytes.buffer === memory.bytes.buffer ? bytes.slice() : bytes;
     const first = stable(name);
     const second = stable(value);
-    const pages = Math.floor((first.length + second.length) / PAGE_BYTES) + 1;
-    const pointer = kernel.takePages(pages, 1) >>> 0;
-    if (pointer === 0) throw store.outOfMemory();
+    const bytes = first.length + second.length;
+    const pages = Math.floor(bytes / PAGE_BYTES) + 1;
+    const start = kernel.takePages(pages, 1) >>> 0;
+    if (start === 0) throw store.outOfMemory();
+    const pointer = start + (pages * PAGE_BYTES - bytes > SKEW_BYTES ? SKEW_BYTES : 0);
     try {
       memory.bytes.set(first, pointer);
       memory.bytes.set(second, pointer + first.length);
       return use({ pointer, length: first.length });
     } finally {
-      kernel.freePages(pointer, pages);
+      kernel.freePages(start, pages);
     }
   }
 }
