@@ -66,10 +66,18 @@ const END = -1;
 const ALWAYS_FINITE_BYTES = 308;
 const UNICODE_ESCAPE_BYTES = 6;
 const REPORT_BYTES = 64 * 1024;
+/** Up to this length, a loop moves bytes faster than copyWithin(). */
+const MAX_LOOP_BYTES = 32;
+/** Has a 1 for each byte of a string that needs no further checks. */
+const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
+  Number(byte >= SPACE && byte < FIRST_NON_ASCII && byte !== QUOTE && byte !== BACKSLASH),
+);
 
 /**
  * The output starts as a copy of the input and only ever shrinks. Bytes are moved only after
  * something has been removed, so input that is already compact is just scanned.
+ *
+ * The methods that read a piece of JSON take its offset in the input, and return the offset after it.
  */
 class Compactor {
   readonly #input: Uint8Array;
@@ -78,7 +86,6 @@ class Compactor {
   readonly #progress: Progress | undefined;
   /** The offset from which on the next report of progress is due. */
   #reportAt = REPORT_BYTES;
-  #at = 0;
   /** The input before `#flushed` has become the first `#written` bytes of the output. */
   #flushed = 0;
   #written = 0;
@@ -91,156 +98,165 @@ class Compactor {
   }
 
   document(): Uint8Array<ArrayBuffer> {
-    if (this.#isAt(BYTE_ORDER_MARK)) this.#drop(BYTE_ORDER_MARK.length);
-    this.#value(0);
-    if (this.#nextToken() !== END) throw this.#invalid("trailing characters");
-    const length = this.#flush();
+    const input = this.#input;
+    const start = isAt(input, 0, BYTE_ORDER_MARK) ? this.#drop(0, BYTE_ORDER_MARK.length) : 0;
+    const end = this.#value(start, 0);
+    if (end < input.length) throw this.#invalid(end, "trailing characters");
+    const length = this.#flush(end);
     return length === this.#output.length ? this.#output : this.#output.subarray(0, length);
   }
 
-  #report(): void {
-    this.#reportAt = this.#at + REPORT_BYTES;
+  #report(at: number): void {
+    this.#reportAt = at + REPORT_BYTES;
     this.#progress?.report();
   }
 
-  #value(depth: number): void {
-    if (this.#at >= this.#reportAt) this.#report();
-    const first = this.#nextToken();
-    if (first === MINUS || isDigit(first)) this.#number();
-    else if (first === QUOTE) this.#string();
-    else if (first === OPEN_OBJECT) this.#object(depth + 1);
-    else if (first === OPEN_ARRAY) this.#array(depth + 1);
-    else if (first === LETTER_T) this.#word("true");
-    else if (first === LETTER_F) this.#word("false");
-    else this.#word("null");
+  /** Reads a value, and the whitespace before and after it. */
+  #value(from: number, depth: number): number {
+    if (from >= this.#reportAt) this.#report(from);
+    const input = this.#input;
+    let at = from;
+    if (input[at]! <= SPACE) at = this.#whitespace(at);
+    const first = input[at] ?? END;
+    if (first === QUOTE) at = this.#string(at);
+    else if (first === MINUS || isDigit(first)) at = this.#number(at);
+    else if (first === OPEN_OBJECT) at = this.#object(at, depth + 1);
+    else if (first === OPEN_ARRAY) at = this.#array(at, depth + 1);
+    else at = this.#word(at, first === LETTER_T ? "true" : first === LETTER_F ? "false" : "null");
+    return at < input.length && input[at]! <= SPACE ? this.#whitespace(at) : at;
   }
 
-  #array(depth: number): void {
+  #array(start: number, depth: number): number {
     if (depth > MAX_DOCUMENT_DEPTH) throw documentTooDeep();
-    this.#at++;
-    if (this.#accept(CLOSE_ARRAY)) return;
-    do this.#value(depth);
-    while (this.#accept(COMMA));
-    if (!this.#accept(CLOSE_ARRAY)) throw this.#invalid("expected ',' or ']'");
+    const input = this.#input;
+    let at = this.#whitespace(start + 1);
+    if (input[at] === CLOSE_ARRAY) return at + 1;
+    at = this.#value(at, depth);
+    while (input[at] === COMMA) at = this.#value(at + 1, depth);
+    if (input[at] !== CLOSE_ARRAY) throw this.#invalid(at, "expected ',' or ']'");
+    return at + 1;
   }
 
-  #object(depth: number): void {
+  #object(start: number, depth: number): number {
     if (depth > MAX_DOCUMENT_DEPTH) throw documentTooDeep();
-    const start = this.#flush();
-    this.#at++;
-    if (this.#accept(CLOSE_OBJECT)) return;
+    const input = this.#input;
+    const outputStart = this.#outputOffset(start);
+    let at = this.#whitespace(start + 1);
+    if (input[at] === CLOSE_OBJECT) return at + 1;
     const names: number[] = [];
-    do {
-      if (this.#nextToken() !== QUOTE) throw this.#invalid("expected a name in double quotes");
-      if (names.push(this.#flush()) > this.#maxMembers) throw tooManyMembers(this.#maxMembers);
-      this.#string();
-      if (!this.#accept(COLON)) throw this.#invalid("expected ':'");
-      this.#value(depth);
-    } while (this.#accept(COMMA));
-    if (!this.#accept(CLOSE_OBJECT)) throw this.#invalid("expected ',' or '}'");
-    const end = this.#flush();
-    if (!hasRepeatedName(this.#output, names, this.#progress)) return;
-    this.#written = start;
-    this.#write(withoutRepeatedNames(this.#output, names, end, this.#progress));
-  }
-
-  #word(word: string): void {
-    if (!this.#isAt(word)) throw this.#invalid("expected value");
-    this.#at += word.length;
-  }
-
-  #number(): void {
-    const start = this.#at;
-    if (this.#peek() === MINUS) this.#at++;
-    if (this.#peek() === ZERO) this.#at++;
-    else this.#digits();
-    if (this.#peek() === POINT) {
-      this.#at++;
-      this.#digits();
+    for (;;) {
+      if (input[at] !== QUOTE) throw this.#invalid(at, "expected a name in double quotes");
+      if (names.length >= this.#maxMembers) throw tooManyMembers(this.#maxMembers);
+      names.push(this.#outputOffset(at));
+      at = this.#string(at);
+      if (input[at]! <= SPACE) at = this.#whitespace(at);
+      if (input[at] !== COLON) throw this.#invalid(at, "expected ':'");
+      at = this.#value(at + 1, depth);
+      if (input[at] !== COMMA) break;
+      if (input[++at]! <= SPACE) at = this.#whitespace(at);
     }
-    let mayOverflow = this.#at - start > ALWAYS_FINITE_BYTES;
-    const next = this.#peek();
+    if (input[at] !== CLOSE_OBJECT) throw this.#invalid(at, "expected ',' or '}'");
+    const outputEnd = this.#flush(at + 1);
+    if (hasRepeatedName(this.#output, names, this.#progress)) {
+      this.#written = outputStart;
+      this.#write(withoutRepeatedNames(this.#output, names, outputEnd, this.#progress));
+    }
+    return at + 1;
+  }
+
+  #word(at: number, word: string): number {
+    if (!isAt(this.#input, at, word)) throw this.#invalid(at, "expected value");
+    return at + word.length;
+  }
+
+  #number(start: number): number {
+    const input = this.#input;
+    let at = input[start] === MINUS ? start + 1 : start;
+    at = input[at] === ZERO ? at + 1 : this.#digits(at);
+    if (input[at] === POINT) at = this.#digits(at + 1);
+    let mayOverflow = at - start > ALWAYS_FINITE_BYTES;
+    const next = input[at];
     if (next === LETTER_E || next === CAPITAL_E) {
-      const sign = this.#peek(1);
-      this.#at += sign === PLUS || sign === MINUS ? 2 : 1;
-      this.#digits();
+      const sign = byteAt(input, at + 1);
+      at = this.#digits(at + (sign === PLUS || sign === MINUS ? 2 : 1));
       mayOverflow ||= sign !== MINUS;
     }
-    if (mayOverflow && !Number.isFinite(Number(latin1(this.#input, start, this.#at - start)))) {
-      this.#at = start;
-      throw this.#invalid("number out of range");
+    if (mayOverflow && !Number.isFinite(Number(latin1(input, start, at - start)))) {
+      throw this.#invalid(start, "number out of range");
     }
+    return at;
   }
 
-  #digits(): void {
+  #digits(start: number): number {
     const input = this.#input;
-    let at = this.#at;
+    let at = start;
     while (at < input.length && isDigit(input[at]!)) at++;
-    if (at === this.#at) throw this.#invalid("expected a digit");
-    this.#at = at;
+    if (at === start) throw this.#invalid(at, "expected a digit");
+    return at;
   }
 
-  #string(): void {
+  #string(start: number): number {
     const input = this.#input;
-    this.#at++;
-    for (;;) {
-      let at = this.#at;
+    for (let at = start + 1; ;) {
       const end = Math.min(input.length, this.#reportAt);
-      while (at < end && isPlain(input[at]!)) at++;
-      this.#at = at;
+      while (at < end && IS_PLAIN[input[at]!] === 1) at++;
       if (at >= this.#reportAt) {
-        this.#report();
+        this.#report(at);
         continue;
       }
-      const byte = this.#peek();
-      if (byte === QUOTE) break;
-      if (byte === BACKSLASH) this.#escape();
-      else if (byte >= FIRST_NON_ASCII) this.#multibyteCharacter(byte);
-      else if (byte === END) throw this.#invalid("expected a closing quote");
-      else throw this.#invalid("unescaped control character in a string");
+      if (input[at] === QUOTE) return at + 1;
+      const byte = byteAt(input, at);
+      if (byte === BACKSLASH) at = this.#escape(at);
+      else if (byte >= FIRST_NON_ASCII) at = this.#multibyteCharacter(at, byte);
+      else if (byte === END) throw this.#invalid(at, "expected a closing quote");
+      else throw this.#invalid(at, "unescaped control character in a string");
     }
-    this.#at++;
   }
 
   /** Checks a UTF-8 sequence against table 3-7 of the Unicode standard. */
-  #multibyteCharacter(first: number): void {
+  #multibyteCharacter(at: number, first: number): number {
+    const input = this.#input;
     const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
     const lowest = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80;
     const highest = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf;
-    const second = this.#peek(1);
+    const second = byteAt(input, at + 1);
     let isValid = first >= 0xc2 && first <= 0xf4 && second >= lowest && second <= highest;
-    for (let i = 2; i < length; i++) isValid &&= (this.#peek(i) & 0xc0) === 0x80;
-    if (!isValid) throw this.#invalid("invalid UTF-8");
-    this.#at += length;
+    for (let i = 2; i < length; i++) isValid &&= (byteAt(input, at + i) & 0xc0) === 0x80;
+    if (!isValid) throw this.#invalid(at, "invalid UTF-8");
+    return at + length;
   }
 
-  #escape(): void {
-    const letter = this.#peek(1);
-    if (letter === LETTER_U) this.#unicodeEscape();
-    else if (letter === SLASH) this.#drop(1);
-    else if ('"\\bfnrt'.includes(String.fromCharCode(letter))) this.#at += 2;
-    else throw this.#invalid("invalid escape");
+  #escape(at: number): number {
+    const letter = byteAt(this.#input, at + 1);
+    if (letter === LETTER_U) return this.#unicodeEscape(at);
+    if (letter === SLASH) return this.#drop(at, 1);
+    if ('"\\bfnrt'.includes(String.fromCharCode(letter))) return at + 2;
+    throw this.#invalid(at, "invalid escape");
   }
 
-  #unicodeEscape(): void {
-    let code = this.#codeUnit();
+  #unicodeEscape(start: number): number {
+    let code = this.#codeUnit(start);
+    let end = start + UNICODE_ESCAPE_BYTES;
     if (code >= 0xd800 && code <= 0xdfff) {
-      const low = code < 0xdc00 && this.#isAt("\\u") ? this.#codeUnit() : 0;
-      if (low < 0xdc00 || low > 0xdfff) throw this.#invalid("lone surrogate in a \\u escape");
+      const isPair = code < 0xdc00 && isAt(this.#input, end, "\\u");
+      const low = isPair ? this.#codeUnit(end) : 0;
+      if (isPair) end += UNICODE_ESCAPE_BYTES;
+      if (low < 0xdc00 || low > 0xdfff) throw this.#invalid(end, "lone surrogate in a \\u escape");
       code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
     }
+    this.#drop(start, end - start);
     if (code >= FIRST_NON_ASCII) this.#writeUtf8(code);
     else this.#write(fromLatin1(JSON.stringify(String.fromCharCode(code)).slice(1, -1)));
+    return end;
   }
 
-  /** Removes a \uXXXX escape, and returns its value. */
-  #codeUnit(): number {
+  /** Returns the value of a \uXXXX escape. */
+  #codeUnit(at: number): number {
     let code = 0;
     for (let i = 2; i < UNICODE_ESCAPE_BYTES; i++) {
-      code = code * 16 + Number.parseInt(String.fromCharCode(this.#peek(i)), 16);
+      code = code * 16 + Number.parseInt(String.fromCharCode(byteAt(this.#input, at + i)), 16);
     }
-    if (Number.isNaN(code)) throw this.#invalid("invalid escape");
-    this.#drop(UNICODE_ESCAPE_BYTES);
+    if (Number.isNaN(code)) throw this.#invalid(at, "invalid escape");
     return code;
   }
 
@@ -251,36 +267,18 @@ class Compactor {
     while ((shift -= 6) >= 0) this.#output[this.#written++] = 0x80 | ((code >> shift) & 0x3f);
   }
 
-  #peek(ahead = 0): number {
-    const at = this.#at + ahead;
-    return at < this.#input.length ? this.#input[at]! : END;
-  }
-
-  #isAt(word: string): boolean {
-    for (let i = 0; i < word.length; i++) if (this.#peek(i) !== word.charCodeAt(i)) return false;
-    return true;
-  }
-
-  /** Removes whitespace, and returns the byte after it. */
-  #nextToken(): number {
-    const byte = this.#peek();
-    if (byte > SPACE) return byte;
-    let length = 0;
-    while (isWhitespace(this.#peek(length))) length++;
-    this.#drop(length);
-    return this.#peek();
-  }
-
-  #accept(token: number): boolean {
-    if (this.#nextToken() !== token) return false;
-    this.#at++;
-    return true;
+  /** Removes any whitespace. */
+  #whitespace(start: number): number {
+    const input = this.#input;
+    let at = start;
+    while (isWhitespace(byteAt(input, at))) at++;
+    return at === start ? at : this.#drop(start, at - start);
   }
 
   /** Skips input without writing it to the output. */
-  #drop(length: number): void {
-    this.#flush();
-    this.#flushed = this.#at += length;
+  #drop(at: number, length: number): number {
+    this.#flush(at);
+    return (this.#flushed = at + length);
   }
 
   #write(bytes: Uint8Array): void {
@@ -288,31 +286,45 @@ class Compactor {
     this.#written += bytes.length;
   }
 
-  /** Moves the scanned input to its place in the output. Returns the length of the output. */
-  #flush(): number {
-    const length = this.#at - this.#flushed;
-    if (length > 0 && this.#written !== this.#flushed) {
-      this.#output.copyWithin(this.#written, this.#flushed, this.#at);
-    }
-    this.#flushed = this.#at;
-    return (this.#written += length);
+  /** Returns the offset in the output of a byte of the input that has not been flushed. */
+  #outputOffset(at: number): number {
+    return this.#written + at - this.#flushed;
   }
 
-  #invalid(problem: string): CommandError {
-    const before = this.#input.subarray(0, this.#at);
+  /** Moves the input before `end` to its place in the output. Returns the length of the output. */
+  #flush(end: number): number {
+    const output = this.#output;
+    const from = this.#flushed;
+    const to = this.#written;
+    const length = end - from;
+    if (to !== from) {
+      if (length > MAX_LOOP_BYTES) output.copyWithin(to, from, end);
+      else for (let i = 0; i < length; i++) output[to + i] = output[from + i]!;
+    }
+    this.#flushed = end;
+    return (this.#written = to + length);
+  }
+
+  #invalid(offset: number, problem: string): CommandError {
+    const before = this.#input.subarray(0, offset);
     let line = 1;
     for (let at = 0; at < before.length; at++) if (before[at] === LINE_FEED) line++;
     const column = before.length - before.lastIndexOf(LINE_FEED);
-    const hint = this.#at === 0 ? `. A JSON string needs double quotes, as in '"text"'` : "";
+    const hint = offset === 0 ? `. A JSON string needs double quotes, as in '"text"'` : "";
     return new CommandError(`ERR invalid JSON: ${problem} at line ${line} column ${column}${hint}`);
   }
+}
+
+const byteAt = (input: Uint8Array, at: number): number => (at < input.length ? input[at]! : END);
+
+function isAt(input: Uint8Array, at: number, word: string): boolean {
+  for (let i = 0; i < word.length; i++) {
+    if (input[at + i] !== word.charCodeAt(i)) return false;
+  }
+  return true;
 }
 
 const isDigit = (byte: number): boolean => byte >= ZERO && byte <= NINE;
 
 const isWhitespace = (byte: number): boolean =>
   byte === SPACE || byte === LINE_FEED || byte === CARRIAGE_RETURN || byte === TAB;
-
-/** Returns true if a byte of a string needs no further checks. */
-const isPlain = (byte: number): boolean =>
-  byte >= SPACE && byte < FIRST_NON_ASCII && byte !== QUOTE && byte !== BACKSLASH;

@@ -15,8 +15,10 @@ import {
   stringEnd,
 } from "./text.ts";
 
-/** Up to this number of names, comparing all pairs is faster than building a map. */
-const FEW_NAMES = 48;
+/** Up to this number of names, comparing all pairs is faster than hashing. */
+const FEW_NAMES = 12;
+/** A client can choose numbers that collide in a Set, so their count needs a bound. */
+const MAX_HASHED_NAMES = 256;
 const REPORT_NAMES = 1024;
 
 /** V8 hashes a longer string by its length alone. */
@@ -44,8 +46,10 @@ export function hasRepeatedName(
   names: readonly number[],
   progress?: Progress,
 ): boolean {
-  if (names.length > FEW_NAMES)
+  if (names.length > FEW_NAMES) {
+    if (names.length <= MAX_HASHED_NAMES && haveDistinctHashes(text, names)) return false;
     return effectiveMembers(text, names, progress).length < names.length;
+  }
   for (let i = 1; i < names.length; i++) {
     for (let j = 0; j < i; j++) if (isSameName(text, names[i]!, names[j]!)) return true;
   }
@@ -84,6 +88,20 @@ function effectiveMembers(
     members[position] = index;
   }
   return members;
+}
+
+/** Returns true if all names differ in their FNV-1a hashes, which need no string for each name. */
+function haveDistinctHashes(text: Uint8Array, names: readonly number[]): boolean {
+  const hashes = new Set<number>();
+  for (const start of names) {
+    let hash = 0x811c9dc5 | 0;
+    // Stopping at an escaped quote only makes more hashes equal.
+    for (let at = start + 1; text[at] !== QUOTE; at++)
+      hash = Math.imul(hash ^ text[at]!, 0x1000193);
+    // V8 stores 31 bits without allocating.
+    hashes.add(hash >> 1);
+  }
+  return hashes.size === names.length;
 }
 
 function isSameName(text: Uint8Array, a: number, b: number): boolean {
