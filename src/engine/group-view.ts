@@ -48,6 +48,8 @@ export interface GroupView {
   readonly takenStates: number;
   /** Undefined until the group has been founded. */
   readonly checks: DataCheckCounters | undefined;
+  /** The time by which keys expire, in ms since the epoch. Undefined until it is known. */
+  readonly time?: number | undefined;
   /** Undefined until a leader has compared the time with the clocks. */
   readonly timeOffset?: TimeOffset | undefined;
   readonly logVersion?: LogVersionState;

@@ -26,6 +26,8 @@ export interface Keyspace<C extends Client = Client> {
   readonly disk: KeyspaceDisk | undefined;
   /** The Raft group that replicates the keyspace, if there is one. */
   readonly group?: GroupView;
+  /** The state machine that applies the group's log to the table. */
+  readonly machine?: AppliedLog;
   /** Set if SCRIPT and FUNCTION must go through a Raft log instead of changing this node only. */
   readonly scriptLog?: ScriptLog;
   /**
@@ -60,6 +62,16 @@ export interface Keyspace<C extends Client = Client> {
   ): LaterReply | undefined;
   /** Sets or clears the source of keyspace notifications. */
   notifyWith(watch: CommandWatch<EmbeddedStore> | undefined): void;
+}
+
+/** How far a table has applied its Raft log. */
+export interface AppliedLog {
+  /** The index of the last applied entry. */
+  readonly index: number;
+  /** False while the next entry is partly applied. */
+  readonly isSettled: boolean;
+  /** Resolves when `isSettled` should be checked again. */
+  nextChance(): Promise<void>;
 }
 
 export interface KeyspaceDisk {

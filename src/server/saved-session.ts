@@ -78,7 +78,9 @@ export function saveSession(
   const isSubscribed = subscriber?.isActive === true;
   const followsMembers = host.membersNews.has(client);
   const feed = session.pageFeed?.save();
-  const savedPushers = [isSubscribed, followsMembers, following, feed].filter(Boolean).length;
+  const feedPushers = feed === undefined ? 0 : session.pageFeed!.pusherCount;
+  const savedPushers =
+    [isSubscribed, followsMembers, following].filter(Boolean).length + feedPushers;
   if (client.pusherCount !== savedPushers) return undefined;
   const changed = PLAIN_NAMES.filter((name) => session[name] !== PLAIN_FIELDS[name]);
   const password = session.authenticated ? prints.password : undefined;

@@ -2,15 +2,16 @@
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
-import { DIGEST_BYTES, MAX_PAGE_KEYS, SYNC_ERROR } from "../../store/changes/sync-protocol.ts";
+import { decodeDigests, digestOf, encodeDigests, sizeOf } from "../../store/changes/key-digests.ts";
+import { MAX_PAGE_KEYS, SYNC_ERROR } from "../../store/changes/sync-protocol.ts";
 import { CommandError } from "../../store/command.ts";
-import type { Database, Entry } from "../../store/database.ts";
+import type { Entry } from "../../store/database.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import type { Steps } from "../../store/slices/steps.ts";
 
-/** The keys that a page holds. */
-export interface PageShare {
+/** The keys that a receiver holds. */
+export interface FeedShare {
   readonly database: number;
   /** One character per byte. */
   readonly prefixes: readonly string[];
@@ -32,24 +33,10 @@ export interface Differences {
 }
 
 /** How long to wait for a script whose writes are not final yet, in ms. */
-export const HELD_MS = 10;
+const HELD_MS = 10;
 /** The work of one step of the scan, in bytes that are hashed. A visited key counts as 256. */
 const STEP_WORK = 64 * 1024;
 const KEY_WORK = 256;
-
-/** Returns the memory that an entry counts with against a page's limit. */
-export const sizeOf = (database: Database, entry: Entry): number =>
-  database.recordBytes(entry) + database.objectBytes(entry);
-
-/** Returns the digest of a key and its contents. It is the same on every node and after a restart. */
-export const digestOf = (store: EmbeddedStore, entry: Entry): bigint =>
-  BigInt.asUintN(64, store.types.recordDigest(entry));
-
-export function encodeDigests(digests: readonly bigint[]): Uint8Array {
-  const data = new DataView(new ArrayBuffer(digests.length * DIGEST_BYTES));
-  for (const [at, digest] of digests.entries()) data.setBigUint64(at * DIGEST_BYTES, digest, true);
-  return new Uint8Array(data.buffer);
-}
 
 /**
  * Scans the database in time slices. Keys that change meanwhile may be missed, so the caller must
@@ -59,15 +46,11 @@ export function encodeDigests(digests: readonly bigint[]): Uint8Array {
 export async function findDifferences(
   { runtime, slicer }: ScanHost,
   store: EmbeddedStore,
-  share: PageShare,
+  share: FeedShare,
   digests: Uint8Array,
   isWanted: () => boolean,
 ): Promise<Differences> {
-  const unmatched = new Set<bigint>();
-  const data = new DataView(digests.buffer, digests.byteOffset, digests.length);
-  for (let at = 0; at < digests.length; at += DIGEST_BYTES) {
-    unmatched.add(data.getBigUint64(at, true));
-  }
+  const unmatched = new Set(decodeDigests(digests));
   const database = store.databases[share.database]!;
   const keys: string[] = [];
   const total = { keys: 0, bytes: 0 };

@@ -13,7 +13,7 @@ import {
   SYNC_ERROR,
 } from "../../../store/changes/sync-protocol.ts";
 import { CommandError } from "../../../store/command.ts";
-import type { PageShare } from "../../offline/catch-up.ts";
+import type { FeedShare } from "../../offline/catch-up.ts";
 import { openDevice, readCount, readStep, requireSync } from "../../offline/device-steps.ts";
 import { runDeviceWrite } from "../../offline/device-write.ts";
 import { PageFeed } from "../../offline/page-feed.ts";
@@ -56,7 +56,7 @@ export const sync: SessionCommand = subcommand(
   },
 );
 
-function readShare(call: SessionCall): PageShare {
+function readShare(call: SessionCall): FeedShare {
   const { session, args } = call;
   if (args.length - FIRST_PREFIX > MAX_PAGE_PREFIXES) {
     throw new CommandError(
@@ -81,10 +81,10 @@ function readDigests(args: Arguments): Uint8Array {
 async function open(
   { host, session }: Pick<SessionCall, "host" | "session">,
   step: DeviceStep,
-  share: PageShare,
+  share: FeedShare,
   digests: Uint8Array,
 ): LaterReply {
-  const { runtime, settings, log } = host;
+  const { settings, log } = host;
   const { login } = session;
   try {
     await openDevice({ host, session }, step);
@@ -97,7 +97,7 @@ async function open(
     const obsolete = await feed.catchUp(digests);
     return (reply) => {
       reply.array(4);
-      reply.integer(Math.floor(runtime.now()));
+      reply.integer(feed.time);
       reply.integer(feed.applied);
       reply.bulk(obsolete);
       // Half of a request is left for the protocol's framing of many short arguments.
