@@ -54,6 +54,8 @@ export class DeferredCommand extends ReplyMeasurement {
     const { replyBytes } = this;
     const requestBytes = this.#requestBytes;
     this.#timings.count(name, ms);
+    // The command inside RINGLET ONCE has its own entry in the slow log.
+    if (name === "ringlet|once") return;
     if (!this.#timings.isNotable(ms, requestBytes, replyBytes)) return;
     const words = this.#words ?? loggedWords(listedWords(this.#routedWords!));
     this.#timings.report(this.#session, words, { ms, requestBytes, replyBytes, hasWaited: true });

@@ -51,8 +51,10 @@ export const once: SessionCommand = subcommand(
     });
     return laterBytes(
       reply.catch((error: unknown) => {
-        if (error instanceof RingletError) return errorReply(ringErrorText(error));
-        throw error;
+        if (!(error instanceof RingletError)) throw error;
+        return errorReply(
+          error.code === "NOT_RUN" ? `NOT_RUN ${error.message}` : ringErrorText(error),
+        );
       }),
     );
   },
