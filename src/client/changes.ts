@@ -14,7 +14,7 @@ export interface ChangesOptions {
   readonly prefix?: CommandArgument | readonly CommandArgument[] | undefined;
   /** Exact key names. */
   readonly keys?: readonly CommandArgument[] | undefined;
-  /** The database number. Default: 0. */
+  /** The database number. Defaults to the client's database, or 0. */
   readonly database?: number | undefined;
   /**
    * Resumes after this position. If the node no longer has the changes that follow the position,

@@ -37,7 +37,7 @@ export class FollowingClient<F extends AnyFormat = "bytes"> extends CommandClien
   protected openChanges(options: ChangesOptions): ChangeSource {
     const followed = readChangesOptions(options);
     this.check({});
-    const { database = 0 } = followed;
+    const { database } = followed;
     const source = new ChangeSource(
       {
         runtime: this.parts.runtime,

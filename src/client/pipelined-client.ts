@@ -65,6 +65,8 @@ export interface PushListener {
   readonly pushed: (items: readonly RespValue[]) => void;
   /** Called when the connection has closed. No more pushes follow. */
   readonly ended: (error: RingletError) => void;
+  /** Called when the connection has logged in with a new ticket, which can end the pushes. */
+  readonly renewed?: () => void;
 }
 
 /** The waiter list is compacted after this many waiters have been answered. */

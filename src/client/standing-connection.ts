@@ -13,7 +13,10 @@ export interface StandingParts {
   readonly runtime: Pick<Runtime, "after" | "randomBytes">;
   /** Opens a connection. Throws RingletError if no connection can be opened. */
   readonly connect: () => NodeConnection;
-  /** Called for each new connection. Sends the commands that request the pushes. */
+  /**
+   * Sends the commands that request the pushes. Called for each new connection, and again after
+   * each new ticket, which ends a change stream and may forbid a channel.
+   */
   readonly begin: (opened: OpenedConnection) => void;
   /** Called when the connection is lost. Must call retry() to continue. */
   readonly lost: (error: RingletError) => void;
@@ -64,8 +67,10 @@ export class StandingConnection {
     }
     this.#connection = connection;
     const isOurs = () => this.#connection === connection;
-    begin({
-      listen: (topic, pushed) =>
+    let firstTopic: string | undefined;
+    const opened: OpenedConnection = {
+      listen: (topic, pushed) => {
+        firstTopic ??= topic;
         connection.listen(topic, {
           pushed: (items) => {
             if (isOurs()) pushed(items);
@@ -73,7 +78,11 @@ export class StandingConnection {
           ended: (error) => {
             if (isOurs()) lost(error);
           },
-        }),
+          renewed: () => {
+            if (isOurs() && topic === firstTopic) begin(opened);
+          },
+        });
+      },
       send: (command, answered) =>
         connection.send(
           command,
@@ -85,7 +94,8 @@ export class StandingConnection {
             if (isOurs() && isUnsendable(error)) failed(error);
           },
         ),
-    });
+    };
+    begin(opened);
     if (isOurs()) this.#ping(connection);
   }
 

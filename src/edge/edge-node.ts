@@ -6,12 +6,10 @@ import { callEach } from "../base/call-each.ts";
 import { RingletError } from "../base/errors.ts";
 import { unlessAborted } from "../base/unless-aborted.ts";
 import { READY_OPTIONS, type ReadyOptions, readOptions } from "../client/call-options.ts";
-import { NodeClient } from "../client/node-client.ts";
 import type { AnyFormat } from "../client/reply-format.ts";
 import { isRefusal } from "../client/stream-client.ts";
-import { EdgeConnections, type EdgeConnectionsParts } from "./edge-connections.ts";
-import { FollowedKeys, type FollowOptions } from "./followed-keys.ts";
 import { type EdgeMemberEvent, type EdgeMemberView, MembersView } from "./members-view.ts";
+import { RemoteClient, type RemoteClientParts } from "./remote-client.ts";
 
 /** The connection state of an edge node. While "offline", the node keeps trying to reconnect. */
 export type EdgeState = "online" | "offline" | "closed";
@@ -19,37 +17,19 @@ export type EdgeState = "online" | "offline" | "closed";
 /** Receives the new state of an edge node. `reason` explains why the node is offline. */
 export type EdgeStateListener = (state: EdgeState, reason: RingletError | undefined) => void;
 
-export interface EdgeNodeParts extends EdgeConnectionsParts {
-  /** Returns the password, or an empty string if there is none. Called for each connection. */
-  readonly password: () => string;
-  /** The format of the calls that have no option `as`. */
-  readonly as?: AnyFormat | undefined;
-}
-
 /**
- * A client that reconnects automatically and fails over between members.
- *
- * While the node is offline, commands wait for up to `timeoutMs`, or 30 s by default. Reads that
- * were in flight are retried. A write that was in flight is retried only on the same member
- * process, which applies it once. Otherwise the write rejects with OUTCOME_UNKNOWN, as does any
- * transaction that was in flight.
+ * A client that connects at once, stays connected, and reports its state and the cluster's members.
+ * While the node is offline, commands wait for up to `timeoutMs`, or 30 s by default.
  */
-export class EdgeNode<F extends AnyFormat = "bytes"> extends NodeClient<F> {
-  readonly #connections: EdgeConnections;
-  readonly #runtime: EdgeNodeParts["runtime"];
+export class EdgeNode<F extends AnyFormat = "bytes"> extends RemoteClient<F> {
   readonly #members: MembersView;
   readonly #listeners = new Set<EdgeStateListener>();
   #state: EdgeState = "offline";
 
-  constructor(parts: EdgeNodeParts) {
-    const connections = new EdgeConnections(parts);
-    const { runtime, password, as } = parts;
-    const connect = connections.open.bind(connections);
-    super({ runtime, password, connect, as, name: "edge" });
-    this.#connections = connections;
-    this.#runtime = runtime;
-    this.#members = new MembersView(runtime);
-    connections.onMain({
+  constructor(parts: RemoteClientParts) {
+    super({ ...parts, name: "edge", staysConnected: true });
+    this.#members = new MembersView(parts.runtime);
+    this.edgeConnections.onMain({
       online: (connection) => this.#members.follow(connection, () => this.#become("online")),
       offline: (reason) => this.#become("offline", reason),
     });
@@ -106,20 +86,8 @@ export class EdgeNode<F extends AnyFormat = "bytes"> extends NodeClient<F> {
     return this.#members.onChange(listener);
   }
 
-  /**
-   * Maintains a local copy of the selected string keys, which you can read synchronously. The copy
-   * is updated until you close it. Throws RingletError BAD_ARGUMENT if neither `prefix` nor `keys`
-   * is given, or CLOSED.
-   *
-   * @example
-   * const prices = node.follow({ prefix: "price:" });
-   * prices.onChange(({ key, value }) => show(key, value));
-   */
-  follow(options: FollowOptions): FollowedKeys {
-    const isOnline = () => this.#state === "online";
-    const openChanges = this.openChanges.bind(this);
-    const parts = { client: this, runtime: this.#runtime, isOnline, openChanges };
-    return new FollowedKeys(parts, options);
+  protected override get isOnline(): boolean {
+    return this.#state === "online" && super.isOnline;
   }
 
   /**
@@ -128,7 +96,6 @@ export class EdgeNode<F extends AnyFormat = "bytes"> extends NodeClient<F> {
    */
   override async close(): Promise<void> {
     await super.close();
-    this.#connections.close();
     this.#become("closed");
   }
 

@@ -1,10 +1,22 @@
 /** The options of an edge node, and their validation. */
 import { RingletError } from "../base/errors.ts";
 import { type OptionReader, type OptionTable, readOptions } from "../base/options/options.ts";
-import { choice, passwordOf, texts } from "../base/options/readers.ts";
+import { choice, passwordOf, texts, wholeNumber } from "../base/options/readers.ts";
 import { type AnyFormat, REPLY_FORMATS } from "../client/reply-format.ts";
+import type { PasswordSource } from "./tickets.ts";
 
-export interface EdgeNodeOptions {
+/** The options that clients and edge nodes have in common. */
+export interface RemoteOptions {
+  /**
+   * The password (`--requirepass`) or a ticket (JWT). A function is called for each new connection,
+   * and again before its ticket expires. Default: none.
+   */
+  readonly password?: string | (() => string | Promise<string>) | undefined;
+  /** The database of the calls that have no option `database`. Default: 0. */
+  readonly database?: number | undefined;
+}
+
+export interface EdgeNodeOptions extends RemoteOptions {
   /** Selects an edge node instead of a node that stores data. */
   readonly role: "edge";
   /**
@@ -12,17 +24,13 @@ export interface EdgeNodeOptions {
    * TLS. If a member is unreachable, the node tries the next address.
    */
   readonly connect: string | readonly string[];
-  /**
-   * The members' password (`--requirepass`) or a ticket (JWT). A function is called for each new
-   * connection. Default: none.
-   */
-  readonly password?: string | (() => string) | undefined;
 }
 
 /** Validated EdgeNodeOptions. */
 export interface EdgeOptions {
   readonly addresses: readonly string[];
-  readonly password: () => string;
+  readonly password: PasswordSource;
+  readonly database: number | undefined;
   readonly as: AnyFormat | undefined;
 }
 
@@ -40,7 +48,7 @@ export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOpti
     );
   }
   const read = readOptions({ ...READERS, ...others }, options ?? {}, NAMING);
-  const { role, connect, password, as } = read;
+  const { role, connect, password, database, as } = read;
   if (role === undefined || connect === undefined) {
     throw new RingletError(
       "EDGE_CANNOT",
@@ -51,18 +59,26 @@ export function readEdgeOptions(options: unknown, others: OptionTable): EdgeOpti
   for (const address of connect) {
     if (!URL.canParse(address) || !/^wss?:$/.test(new URL(address).protocol)) throw badUrl(address);
   }
-  return { addresses: connect, password: password ?? (() => ""), as };
+  return { addresses: connect, password: password ?? (() => ""), database, as };
 }
 
-/** Accepts a URL object, a string or an array of strings. */
-const urls: OptionReader<readonly string[]> = (value, at) =>
-  texts(value instanceof URL ? value.href : value, at);
+/** Accepts a URL object, a string, or an array of both. */
+export const urls: OptionReader<readonly string[]> = (value, at) =>
+  texts(Array.isArray(value) ? value.map(hrefOf) : hrefOf(value), at);
+
+const hrefOf = (value: unknown): unknown => (value instanceof URL ? value.href : value);
+
+/** Validators for RemoteOptions and `as`. */
+export const REMOTE_READERS = {
+  password: passwordOf,
+  database: wholeNumber(0, 2 ** 31 - 1),
+  as: choice(REPLY_FORMATS),
+} as const;
 
 const READERS = {
   role: choice(["edge"]),
   connect: urls,
-  password: passwordOf,
-  as: choice(REPLY_FORMATS),
+  ...REMOTE_READERS,
 } as const;
 
 const NAMING = { alsoCalled: { requirepass: "password", url: "connect" } } as const;

@@ -27,7 +27,7 @@ import { isPermanent } from "../client/stream-client.ts";
 export interface FollowOptions {
   readonly prefix?: string | readonly string[];
   readonly keys?: readonly string[];
-  /** The database number. Default: 0. */
+  /** The database number. Defaults to the client's database. */
   readonly database?: number;
   /** Stops following when aborted. */
   readonly signal?: AbortSignal;
@@ -56,7 +56,7 @@ const PAGE_KEYS = 1000;
 /** The delay before a failed read is retried, in ms. */
 const RETRY_MS = 1000;
 
-/** A local, continuously updated copy of string keys, as returned by EdgeNode.follow(). */
+/** A local, continuously updated copy of string keys, as returned by follow(). */
 export class FollowedKeys implements Disposable {
   /**
    * Resolves when the initial copy is complete. Rejects with RingletError NOPERM, FOLLOWED_TOO_MUCH
@@ -77,7 +77,7 @@ export class FollowedKeys implements Disposable {
     this.#parts = parts;
     const followed = readOptions(options, READERS);
     this.#options = followed;
-    const { prefix, keys, database = 0, signal } = followed;
+    const { prefix, keys, database, signal } = followed;
     this.#changes = parts.openChanges({
       ...(prefix === undefined ? {} : { prefix }),
       ...(keys === undefined ? {} : { keys }),
@@ -113,7 +113,8 @@ export class FollowedKeys implements Disposable {
 
   /**
    * True if the copy matches the member, apart from changes in transit. False before `ready`
-   * resolves, while the node is offline, and while the member cannot serve reads.
+   * resolves, while the client is offline, within 5 s after the member has fallen silent, and while
+   * the member cannot serve reads.
    */
   get isFresh(): boolean {
     return this.#isWhole && this.#changes.isConnected && this.#parts.isOnline();
@@ -222,7 +223,7 @@ export class FollowedKeys implements Disposable {
   }
 
   #execute(...command: readonly (string | number)[]): Promise<Reply> {
-    const { database = 0 } = this.#options;
+    const { database } = this.#options;
     return this.#parts.client.execute(command, { database, signal: this.#signal, as: "bytes" });
   }
 

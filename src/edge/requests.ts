@@ -1,4 +1,4 @@
-// Classifies the commands of an edge node by whether they can be retried after a disconnect.
+// Classifies the commands of a remote client by whether they can be retried after a disconnect.
 
 import { READ_COMMANDS } from "../base/generated/commands.ts";
 import type { CommandArgument, Waiter } from "../client/pipelined-client.ts";
@@ -16,6 +16,16 @@ export type RequestKind = "read" | "write" | "transaction" | "connection";
 /** Commands that are not in this set are treated as writes. */
 const READS: ReadonlySet<string> = new Set(READ_COMMANDS);
 
+const SCRIPT = /^(?:eval|evalsha|fcall)(?:_ro)?$/i;
+
+/**
+ * How long a connection waits for a reply from a member that answers other connections, in ms.
+ * The time of a read exceeds the wait for a quorum, and that of a script exceeds its time limit.
+ */
+const PATIENCE_MS = { read: 8000, other: 30_000, script: 150_000 } as const;
+/** The slowest upload that is not mistaken for silence. */
+const MIN_BYTES_PER_MS = 16;
+
 /** A command, or a transaction, that is waiting for its reply. */
 export class EdgeRequest {
   /** The commands. They are encoded up front because the caller may modify the arguments. */
@@ -25,6 +35,8 @@ export class EdgeRequest {
   readonly kind: RequestKind;
   /** True if the member may delay the reply, and all later replies, for any length of time. */
   readonly mayBlock: boolean;
+  /** True if one of the commands runs a script. */
+  readonly hasScript: boolean;
   readonly answered: Waiter["answered"];
   readonly failed: Waiter["failed"];
   readonly long: Waiter["long"];
@@ -33,20 +45,21 @@ export class EdgeRequest {
   readonly deadline: number;
   /** The same limit on the fake clock of a test. Infinity if the call was made in real time. */
   readonly fakeDeadline: number;
-  /** True if the command has been sent at least once, so a write may have been applied. */
-  wasSent = false;
+  /** How often the command has been sent. Unless this is 0, a write may have been applied. */
+  sendings = 0;
   /** The sequence number by which the member deduplicates a write. */
   number: number | undefined;
 
-  /** `command` is the first of the encoded commands. */
   constructor(
-    command: readonly CommandArgument[],
+    commands: readonly (readonly CommandArgument[])[],
     encoded: readonly Uint8Array[],
     waiter: Waiter,
     deadline: number,
     fakeDeadline: number,
   ) {
+    const command = commands[0]!;
     const name = String(command[0]).toLowerCase();
+    this.hasScript = commands.some(([first]) => SCRIPT.test(String(first)));
     this.encoded = encoded;
     this.bytes = encoded.reduce((sum, { length }) => sum + length, 0);
     this.kind = kindOf(name);
@@ -59,6 +72,13 @@ export class EdgeRequest {
     if (waiter.confirmations !== undefined) this.kind = "connection";
     this.deadline = deadline;
     this.fakeDeadline = fakeDeadline;
+  }
+
+  /** See StreamLoad.patienceMs. The time doubles with each attempt, so that a slow read succeeds. */
+  get patienceMs(): number {
+    if (this.mayBlock) return Number.POSITIVE_INFINITY;
+    const ms = PATIENCE_MS[this.hasScript ? "script" : this.kind === "read" ? "read" : "other"];
+    return ms * 2 ** (this.sendings - 1) + this.bytes / MIN_BYTES_PER_MS;
   }
 }
 

@@ -5,10 +5,10 @@
 import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import { decodeUtf8 } from "../base/utf8.ts";
+import type { Introduce } from "../client/client-connections.ts";
 import { notSent } from "../client/not-sent.ts";
 import type {
   CommandArgument,
-  FreshConnection,
   LongReplyTaker,
   NodeConnection,
   PushListener,
@@ -16,54 +16,62 @@ import type {
 import { confirmationsOf } from "../client/pipelined-client.ts";
 import { replyError } from "../client/plain-reply.ts";
 import { ANY_NODE } from "../client/request-limits.ts";
-import { isPermanent, StreamClient } from "../client/stream-client.ts";
+import { isPermanent } from "../client/stream-client.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import { wrapRequest } from "../codec/request-writer.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import { Backoff } from "../link/backoff.ts";
-import type { ByteStream } from "../transport/stream.ts";
+import type { Dialer } from "./dialer.ts";
+import type { MemberStream, StreamLoad } from "./member-stream.ts";
 import { MAX_SERIES_WRITES } from "./protocol.ts";
 import { EdgeRequest } from "./requests.ts";
 
-export interface ResumedConnectionParts {
-  readonly runtime: Pick<Runtime, "monotonic" | "randomBytes" | "after" | "application">;
+/** The behaviour in which edge nodes and other clients differ. */
+export interface ConnectionRules {
+  /**
+   * True to reconnect even if nothing waits for the connection, and to let calls wait for
+   * OFFLINE_TIMEOUT_MS however long the outage has lasted.
+   */
+  readonly staysConnected?: boolean;
+  /** If set, a stream is closed after this many ms without calls or listeners. */
+  readonly idleTimeoutMs?: number | undefined;
+}
+
+export interface ResumedConnectionParts extends ConnectionRules {
+  readonly runtime: Pick<Runtime, "monotonic" | "after" | "application">;
   readonly codec: ClientCodec;
-  /** Opens a stream to a member, or rejects with a RingletError. */
-  readonly dial: () => Promise<ByteStream>;
+  readonly dialer: Dialer;
   /** Performs the handshake on each new stream. */
-  readonly introduce: (opened: FreshConnection) => void;
+  readonly introduce: Introduce;
+  /** Returns the ms since a connection of the client went online or offline, or Infinity. */
+  readonly outageMs: () => number;
   /**
    * Called with undefined when connected, or with the reason after a disconnect or failed attempt.
    */
   readonly changed: (reason: RingletError | undefined) => void;
-  /** Called when the member has not answered a ping or a handshake in time. */
-  readonly timedOut: () => void;
+  /** Called when the connection has been closed permanently. */
+  readonly ended: () => void;
 }
 
-/** The reconnect backoff, in ms: the upper bound of the first delay, and of all delays. */
-const RECONNECT_MS = { reconnectMinMs: 250, reconnectMaxMs: 10_000 } as const;
-/** The backoff is reset after a connection has lasted this many ms. */
-const STABLE_AFTER_MS = 5000;
-/**
- * The connection is considered lost if a ping takes longer than this many ms. The value exceeds the
- * time that a write may wait for a quorum.
- */
-export const PING_TIMEOUT_MS = 7000;
-/**
- * The maximum number of pings after a blocking command. A member stops reading from a blocked
- * client after 64 KiB, and would then not notice that the client has cancelled the command.
- */
-const MAX_BLOCKED_PINGS = 4000;
-/** The timeout for connecting and completing the handshake, in ms. */
+/** The timeout of a handshake with a member that answers other connections, in ms. */
 const OPEN_TIMEOUT_MS = 15_000;
-/** How long a command without `timeoutMs` waits for a connection, in ms. */
+/** How long a command without `timeoutMs` waits for a connection at most, in ms. */
 export const OFFLINE_TIMEOUT_MS = 30_000;
-/** Limits on pending commands. A single command may exceed the byte limit. */
+/**
+ * After an outage of this many ms, or before the first connection, a command without `timeoutMs`
+ * fails as soon as every address has failed. See ConnectionRules.staysConnected.
+ */
+const SHORT_OUTAGE_MS = 10_000;
+/** The longest delay between connection attempts while a command waits, in ms. */
+const MAX_WAITING_DELAY_MS = 1000;
+/**
+ * Limits on the pending commands of an edge node, and of other clients during an outage. A single
+ * command may exceed the byte limit.
+ */
 const MAX_WAITING = { commands: 10_000, bytes: 16 * 1024 * 1024 } as const;
 
 export class ResumedConnection implements NodeConnection {
   readonly #parts: ResumedConnectionParts;
-  readonly #backoff = new Backoff(RECONNECT_MS);
+  readonly #delayAfter: (closed: MemberStream) => number;
   /** All unanswered requests in order, and the subset not yet sent on the current stream. */
   readonly #waiting = new Set<EdgeRequest>();
   #unsent = new Set<EdgeRequest>();
@@ -77,26 +85,32 @@ export class ResumedConnection implements NodeConnection {
    */
   #series: string | undefined;
   /**
-   * The progress of RINGLET RESUME on the current stream. After a temporary error it is "failed",
-   * and the next write triggers another attempt.
+   * The progress of RINGLET RESUME on the current stream. It is "needed" if the handshake has
+   * omitted the command or got a temporary error, and the next write then sends it.
    */
-  #resumption: "pending" | "failed" | "done" = "pending";
+  #resumption: "pending" | "needed" | "done" = "pending";
   readonly #listeners = new Map<string, PushListener>();
-  #client: StreamClient | undefined;
-  /** When the connection became usable, in ms of Runtime.monotonic(). Undefined while offline. */
-  #onlineSince: number | undefined;
+  #client: MemberStream | undefined;
   #redial: Timer | undefined;
-  #ping: Timer | undefined;
-  /** The number of unanswered pings that follow a blocking command. */
-  #blockedPings = 0;
+  /** The number of attempts that have failed since the last stream was online. */
+  #failures = 0;
+  /** True from a lost stream or a failed attempt until the connection is online or unused. */
+  #isInOutage = false;
+  /** When a call last ended, in ms of Runtime.monotonic(). Only set with `idleTimeoutMs`. */
+  #usedAt = 0;
+  #idleTimer: Timer | undefined;
+  #isScheduled = false;
   #isClosed = false;
   #isHeld = false;
 
   constructor(parts: ResumedConnectionParts) {
     this.#parts = parts;
-    // The handshake can fail synchronously, so wait until the caller has stored this connection and
-    // queued its first command.
-    void Promise.resolve().then(() => this.#dial());
+    this.#delayAfter = parts.dialer.backoff();
+    this.#dial();
+  }
+
+  get #isOnline(): boolean {
+    return this.#client?.onlineSince !== undefined;
   }
 
   get isClosed(): boolean {
@@ -137,10 +151,11 @@ export class ResumedConnection implements NodeConnection {
     const { runtime } = this.#parts;
     const deadline = runtime.monotonic() + waitLimitMs;
     const fakeDeadline = (runtime.application?.fakeNow() ?? Number.POSITIVE_INFINITY) + waitLimitMs;
-    const request = new EdgeRequest(command, written, waiter, deadline, fakeDeadline);
+    const request = new EdgeRequest(commands, written, waiter, deadline, fakeDeadline);
     const bytes = this.#waitingBytes + request.bytes;
-    const isFull = this.#waiting.size === MAX_WAITING.commands || bytes > MAX_WAITING.bytes;
-    if (isFull && this.#waiting.size !== 0) {
+    const isFull = this.#waiting.size >= MAX_WAITING.commands || bytes > MAX_WAITING.bytes;
+    const isLimited = this.#parts.staysConnected || this.#isInOutage;
+    if (isFull && isLimited && this.#waiting.size !== 0) {
       failed(
         new RingletError("BUSY", "too many commands are waiting for the member; nothing was sent"),
       );
@@ -149,7 +164,10 @@ export class ResumedConnection implements NodeConnection {
     this.#waiting.add(request);
     this.#unsent.add(request);
     this.#waitingBytes = bytes;
-    this.#sendAll();
+    // The first command does not wait for the backoff, because the member may be back.
+    if (this.#waiting.size === 1) this.connect();
+    // Earlier commands that are still queued wait for an event, which sends this command too.
+    if (this.#unsent.size === 1) this.#sendAll();
   }
 
   hold(): () => void {
@@ -164,6 +182,7 @@ export class ResumedConnection implements NodeConnection {
     for (const request of this.#unsent) {
       if (request.answered !== answered) continue;
       this.#forget(request);
+      this.#sendSoon();
       return;
     }
   }
@@ -179,7 +198,8 @@ export class ResumedConnection implements NodeConnection {
     }
     if (listener === undefined) this.#listeners.delete(topic);
     else this.#listeners.set(topic, listener);
-    if (this.#onlineSince !== undefined) this.#client?.listen(topic, listener);
+    if (this.#isOnline) this.#client!.listen(topic, listener);
+    else if (listener !== undefined && this.#redial === undefined) this.connect();
   }
 
   hangUp(): void {
@@ -191,114 +211,132 @@ export class ResumedConnection implements NodeConnection {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#redial?.cancel();
-    this.#endPing();
-    this.#client?.hangUp();
+    this.#idleTimer?.cancel();
+    this.#client?.cancel();
+    this.#parts.ended();
     for (const request of [...this.#waiting]) this.#give(request, error);
     this.#endListeners(error);
   }
 
-  /**
-   * Checks the connection now: pings the member if online, or reconnects without waiting for the
-   * backoff.
-   *
-   * A ping that follows a blocking command has no timeout, because the member answers it only after
-   * that command. The ping keeps proxies from closing the stream, and lets TCP detect a lost peer.
-   */
+  /** Opens a stream now, unless one is open or being opened. */
+  connect(): void {
+    if (this.#client === undefined) this.#dial();
+  }
+
+  /** Checks the connection now: pings the member, or reconnects without waiting for the backoff. */
   probe(): void {
-    if (this.#isClosed) return;
     if (this.#redial !== undefined) this.#dial();
-    const client = this.#client;
-    if (this.#onlineSince === undefined || this.#ping !== undefined || client === undefined) return;
-    if (this.#isBlocked) {
-      if (this.#blockedPings === MAX_BLOCKED_PINGS) return;
-      this.#blockedPings++;
-      const ended = () => this.#blockedPings--;
-      client.send(["PING"], ended, ended);
-      return;
-    }
-    this.#expectAnswer(client, PING_TIMEOUT_MS);
-    client.ping(() => this.#endPing(), this.#waiting.size === 0);
+    else this.#client?.check();
   }
 
   ping(answered: () => void): void {
-    const isIdle = this.#onlineSince !== undefined && this.#waiting.size === 0;
-    if (isIdle) this.#client?.ping(answered);
+    if (this.#isOnline && this.#waiting.size === 0) this.#client!.ping(answered);
     else this.send(["PING"], answered, ignored);
-  }
-
-  /** Reconnects if a blocking command prevents this connection from checking the member itself. */
-  dropIfBlocked(): void {
-    if (this.#isBlocked) this.#client?.fail(notResponding());
-  }
-
-  /** True if a blocking command is in flight on the current stream. */
-  get #isBlocked(): boolean {
-    return [...this.#waiting].some((request) => request.mayBlock && !this.#unsent.has(request));
-  }
-
-  #expectAnswer(client: StreamClient, timeoutMs: number): void {
-    this.#ping = this.#parts.runtime.after(timeoutMs, () => {
-      client.fail(notResponding());
-      this.#parts.timedOut();
-    });
-  }
-
-  #endPing(): void {
-    this.#ping?.cancel();
-    this.#ping = undefined;
   }
 
   #dial(): void {
     if (this.#isClosed) return;
     this.#redial?.cancel();
     this.#redial = undefined;
-    const { codec, dial, introduce } = this.#parts;
-    const client = new StreamClient(codec, dial(), (error) => this.#lost(error));
+    const client: MemberStream = this.#parts.dialer.open({
+      logIn: (_, { password }) => this.#logIn(client, password),
+      load: () => this.#load(),
+      renew: (_, ticket) =>
+        client.renew(ticket, () => {
+          for (const { renewed } of [...this.#listeners.values()]) renewed?.();
+        }),
+      closed: (error) => this.#lost(client, error),
+    });
     this.#client = client;
-    this.#expectAnswer(client, OPEN_TIMEOUT_MS);
-    introduce(client);
-    this.#resume(client);
   }
 
-  #resume(client: StreamClient): void {
+  #load(): StreamLoad {
+    let patienceMs = this.#isOnline && this.#resumption !== "pending" ? 0 : OPEN_TIMEOUT_MS;
+    let hasScript = false;
+    for (const request of this.#waiting) {
+      // Requests are sent in order.
+      if (this.#unsent.has(request)) break;
+      patienceMs = Math.max(patienceMs, request.patienceMs);
+      hasScript ||= request.hasScript;
+    }
+    return { patienceMs, hasScript, isListening: this.#listeners.size !== 0 };
+  }
+
+  #logIn(client: MemberStream, password: string): void {
+    const { introduce, dialer, staysConnected } = this.#parts;
+    introduce(client, password);
+    // A series costs a write in a strict cluster, so a connection that only reads starts none,
+    // unless the reply must show whether another member would serve it better.
+    const hasWrite = [...this.#waiting].some(({ kind }) => kind === "write");
+    if (hasWrite || staysConnected || dialer.addressCount > 1) this.#resume(client);
+    else {
+      this.#resumption = "needed";
+      client.send(["PING"], () => this.#opened(client), ignored);
+    }
+  }
+
+  #resume(client: MemberStream): void {
     this.#resumption = "pending";
     const names = this.#series === undefined ? [] : [this.#series];
     client.send(["RINGLET", "RESUME", ...names], (value) => this.#resumed(client, value), ignored);
   }
 
   /** Handles the reply to RINGLET RESUME. */
-  #resumed(client: StreamClient, value: RespValue): void {
+  #resumed(client: MemberStream, value: RespValue): void {
     const resent = [...this.#waiting].filter(({ number }) => number !== undefined);
-    const isTemporary = value.type === "error" && !isPermanent(replyError(value.text));
-    if (isTemporary && resent.length !== 0) {
-      // These writes need the series, and later commands must not overtake them.
-      client.fail(new RingletError("CLOSED", `the member is not available: ${value.text}`));
+    const error = value.type === "error" ? replyError(value.text) : undefined;
+    const isTemporary = error !== undefined && !isPermanent(error);
+    // Another member may have a quorum. BUSY is no reason to move, because of SCRIPT KILL.
+    const hasOthers = !this.#isOnline && this.#failures < this.#parts.dialer.addressCount - 1;
+    // Resent writes need the series, and later commands must not overtake them.
+    if (isTemporary && (resent.length !== 0 || (hasOthers && error.code !== "BUSY"))) {
+      client.fail(new RingletError("CLOSED", `the member is not available: ${error.message}`));
       return;
     }
     // A member that does not deduplicate writes replies with a permanent error.
     const series = value.type === "bulk" ? decodeUtf8(value.bytes) : undefined;
     if (series !== this.#series) for (const request of resent) this.#give(request, otherRun());
     this.#series = series;
-    this.#resumption = isTemporary ? "failed" : "done";
-    const isHandshake = this.#onlineSince === undefined;
-    if (isHandshake) {
-      this.#endPing();
-      this.#onlineSince = this.#parts.runtime.monotonic();
-      for (const [topic, listener] of this.#listeners) client.listen(topic, listener);
-    }
+    this.#resumption = isTemporary ? "needed" : "done";
     // Without a series, the queued writes are sent unnumbered. Some, such as PUBLISH and SCRIPT
     // KILL, work during an outage, and the others get the member's error.
-    this.#sendAll(true);
-    if (isHandshake) this.#parts.changed(undefined);
+    if (this.#isOnline) this.#sendAll(true);
+    else this.#opened(client, true);
+  }
+
+  /** Completes the handshake. */
+  #opened(client: MemberStream, isAfterResume = false): void {
+    if (client.isClosed) return;
+    client.onlineSince = this.#parts.runtime.monotonic();
+    this.#failures = 0;
+    this.#isInOutage = false;
+    for (const [topic, listener] of this.#listeners) client.listen(topic, listener);
+    this.#sendAll(isAfterResume);
+    this.#closeWhenIdle(client);
+    this.#parts.changed(undefined);
+  }
+
+  #closeWhenIdle(client: MemberStream): void {
+    const { runtime, idleTimeoutMs } = this.#parts;
+    if (idleTimeoutMs === undefined) return;
+    const now = runtime.monotonic();
+    if (this.#isNeeded || this.#idleTimer === undefined) this.#usedAt = now;
+    const leftMs = this.#usedAt + idleTimeoutMs - now;
+    if (leftMs <= 0) client.cancel();
+    else this.#idleTimer = runtime.after(leftMs, () => this.#closeWhenIdle(client));
+  }
+
+  get #isNeeded(): boolean {
+    return this.#parts.staysConnected || this.#waiting.size + this.#listeners.size !== 0;
   }
 
   /** Sends the queued requests in order. `isAfterResume` prevents another RINGLET RESUME. */
   #sendAll(isAfterResume = false): void {
-    if (this.#onlineSince === undefined || this.#isHeld) return;
+    if (!this.#isOnline || this.#isHeld) return;
     for (const request of this.#unsent) {
       const isWrite = request.kind === "write";
       if (isWrite && this.#resumption !== "done" && !isAfterResume) {
-        if (this.#resumption === "failed") this.#resume(this.#client!);
+        if (this.#resumption === "needed") this.#resume(this.#client!);
         return;
       }
       if (isWrite && this.#series !== undefined) {
@@ -311,25 +349,35 @@ export class ResumedConnection implements NodeConnection {
     }
   }
 
+  /** Sends queued requests once for all replies that have arrived together. */
+  #sendSoon(): void {
+    if (this.#isScheduled || this.#unsent.size === 0) return;
+    this.#isScheduled = true;
+    void Promise.resolve().then(() => {
+      this.#isScheduled = false;
+      this.#sendAll();
+    });
+  }
+
   #transmit(request: EdgeRequest): void {
     const { encoded, number, long } = request;
     const client = this.#client!;
-    request.wasSent = true;
+    request.sendings++;
     const ahead = number === undefined ? [] : ["RINGLET", "ONCE", number];
     let unanswered = encoded.length;
     const give = (reply: () => void) => {
       if (--unanswered === 0) this.#forget(request);
       reply();
-      this.#sendAll();
+      this.#sendSoon();
     };
     client.sendAllWritten(number === undefined ? encoded : [wrapRequest(ahead, encoded[0]!)], {
       answered: (value) => give(() => request.answered(value)),
       failed: (error) => {
         // If the stream was lost, #lost() handles all pending requests.
         if (client.isClosed) return;
-        request.wasSent = false;
+        request.sendings = 0;
         this.#give(request, error);
-        this.#sendAll();
+        this.#sendSoon();
       },
       long: long && { maker: long.maker, made: (reply) => give(() => long.made(reply)) },
       ahead: ahead.length,
@@ -338,28 +386,47 @@ export class ResumedConnection implements NodeConnection {
   }
 
   /** Handles a stream that was lost or could not be opened. */
-  #lost(error: RingletError): void {
+  #lost(client: MemberStream, error: RingletError): void {
     if (this.#isClosed) return;
-    const { runtime, changed } = this.#parts;
+    const { runtime, dialer, changed, staysConnected, outageMs } = this.#parts;
     const now = runtime.monotonic();
-    if (this.#onlineSince !== undefined && now - this.#onlineSince > STABLE_AFTER_MS) {
-      this.#backoff.reset();
-    }
+    const wasOnline = client.onlineSince !== undefined;
+    if (!wasOnline) this.#failures++;
     this.#client = undefined;
-    this.#onlineSince = undefined;
-    this.#endPing();
+    this.#isInOutage = true;
+    this.#idleTimer?.cancel();
+    this.#idleTimer = undefined;
     this.#numbered.clear();
+    this.#unsent = new Set(this.#waiting);
+    // The timer is set first, so that a caller who reacts to an error finds a consistent state.
+    const delayMs = this.#delayAfter(client);
+    const maxDelayMs = this.#waiting.size === 0 ? delayMs : MAX_WAITING_DELAY_MS;
+    this.#redial = runtime.after(Math.min(delayMs, maxDelayMs), () => this.#dial());
+    const isUnreachable =
+      !staysConnected && this.#failures >= dialer.addressCount && outageMs() > SHORT_OUTAGE_MS;
     const fakeNow = runtime.application?.fakeNow() ?? Number.NEGATIVE_INFINITY;
     for (const request of [...this.#waiting]) {
       const isLate = now > request.deadline || fakeNow > request.fakeDeadline;
-      if (isPermanent(error) || isLate || cannotRetry(request)) this.#give(request, error);
+      // A numbered write waits longer, because only the member can report its outcome.
+      const mayWait = request.number !== undefined || request.deadline === Number.POSITIVE_INFINITY;
+      if (isPermanent(error) || isLate || (isUnreachable && !mayWait) || cannotRetry(request)) {
+        this.#give(request, error);
+      }
     }
     // A caller whose request has just failed may have closed the connection.
     if (this.#isClosed) return;
-    this.#unsent = new Set(this.#waiting);
-    this.#redial = runtime.after(this.#backoff.next(runtime), () => this.#dial());
     this.#endListeners(error);
+    this.#restIfUnused();
     changed(error);
+  }
+
+  /** Stops reconnecting if nothing waits, so that the process can exit. The next call connects. */
+  #restIfUnused(): void {
+    if (this.#isNeeded || this.#isOnline) return;
+    this.#redial?.cancel();
+    this.#redial = undefined;
+    this.#failures = 0;
+    this.#isInOutage = false;
   }
 
   #endListeners(error: RingletError): void {
@@ -372,12 +439,13 @@ export class ResumedConnection implements NodeConnection {
   #give(request: EdgeRequest, error: RingletError): void {
     this.#forget(request);
     const mayBeDone =
-      (request.kind === "write" || request.kind === "transaction") && request.wasSent;
+      (request.kind === "write" || request.kind === "transaction") && request.sendings > 0;
     request.failed(mayBeDone ? outcomeUnknown(error) : error);
   }
 
   #forget(request: EdgeRequest): void {
     if (!this.#waiting.delete(request)) return;
+    if (this.#idleTimer !== undefined) this.#usedAt = this.#parts.runtime.monotonic();
     this.#waitingBytes -= request.bytes;
     this.#unsent.delete(request);
     this.#numbered.delete(request);
@@ -385,16 +453,13 @@ export class ResumedConnection implements NodeConnection {
 }
 
 /** Returns true if a request cannot be retried on a new stream. */
-function cannotRetry({ kind, wasSent, number }: EdgeRequest): boolean {
+function cannotRetry({ kind, sendings, number }: EdgeRequest): boolean {
   if (kind === "connection") return true;
-  return kind !== "read" && wasSent && number === undefined;
+  return kind !== "read" && sendings > 0 && number === undefined;
 }
 
 const closed = (): RingletError =>
   new RingletError("CLOSED", "the node is closed; no further commands are sent");
-
-const notResponding = (): RingletError =>
-  new RingletError("CLOSED", "the member is not responding");
 
 const otherRun = (): RingletError =>
   new RingletError(

@@ -9,12 +9,12 @@ import type { Timer } from "../base/runtime.ts";
 import type { CommandArgument } from "../client/pipelined-client.ts";
 import { replyError } from "../client/plain-reply.ts";
 import { StreamClient } from "../client/stream-client.ts";
+import type { Tickets } from "../edge/tickets.ts";
 import { Backoff } from "../link/backoff.ts";
 import type { Ledger } from "./ledger.ts";
 import type { PageOptions } from "./page-options.ts";
 import type { PagePlatform } from "./platform.ts";
 import { asRingletError, Session } from "./session.ts";
-import type { Tickets } from "./tickets.ts";
 
 /** The state of the connection, which the leading tab reports to all tabs. */
 export interface ConnectionStatus {

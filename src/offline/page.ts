@@ -30,6 +30,7 @@ import type { Reply } from "../client/plain-reply.ts";
 import { formatReply, formatResults } from "../client/reply-format.ts";
 import { isPermanent } from "../client/stream-client.ts";
 import { type Commands, checkResults } from "../client/transaction.ts";
+import { Tickets } from "../edge/tickets.ts";
 import { type PageCommand, PageCommands } from "./commands.ts";
 import { Connection, type ConnectionStatus } from "./connection.ts";
 import type { StoredRejection } from "./ledger.ts";
@@ -39,7 +40,6 @@ import { pageClosed, revivedError, shown, storeDeleted } from "./page-errors.ts"
 import type { PageOptions } from "./page-options.ts";
 import type { PagePlatform } from "./platform.ts";
 import { Tabs } from "./tabs.ts";
-import { Tickets } from "./tickets.ts";
 
 /**
  * Opens a page from its store, without waiting for the network. Rejects with RingletError

@@ -22,6 +22,7 @@ export type { Commands, TransactionCommands } from "../../client/transaction.ts"
 export type { EdgeNode, EdgeState, EdgeStateListener } from "../../edge/edge-node.ts";
 export type { FollowedChange, FollowedKeys, FollowOptions } from "../../edge/followed-keys.ts";
 export type { EdgeMemberEvent, EdgeMemberView } from "../../edge/members-view.ts";
+export type { RemoteClient } from "../../edge/remote-client.ts";
 export type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
 export type { CreateClient, CreateClientOptions } from "./client.ts";
 export type { CreateEdgeNode, CreateEdgeNodeOptions } from "./create-node.ts";

@@ -40,18 +40,16 @@ export type CreateEdgeNode = {
 /** Builds createNode() from a runtime's codec loader. */
 export function edgeNodeMaker(loadCodec: () => ClientCodec): CreateEdgeNode {
   return async (options: CreateEdgeNodeOptions): Promise<EdgeNode> => {
-    const { addresses, password, as } = readEdgeOptions(options, WEB_READERS);
+    const read = readEdgeOptions(options, WEB_READERS);
     const { WebSocket = globalThis.WebSocket } = options;
     if (WebSocket === undefined) throw noWebSocket();
     const dial = nodeDialer();
     return new EdgeNode({
       runtime: webRuntime,
       codec: loadCodec(),
-      addresses,
+      ...read,
       onWake,
       dial: (address) => dial(address, WebSocket),
-      password,
-      as,
     });
   };
 }

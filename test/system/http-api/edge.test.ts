@@ -5,7 +5,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
-import { LOOK_MS } from "../../../src/edge/edge-connections.ts";
 import { EdgeNode } from "../../../src/edge/edge-node.ts";
 import type { FollowOptions } from "../../../src/edge/followed-keys.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
@@ -115,7 +114,7 @@ describe("an edge node", () => {
       let wake = () => {};
       let slept = 0;
       // Its timers are quick, so that nobody has to wait; it is the sign that makes it look.
-      const quick = (ms: number) => (ms === LOOK_MS ? ms / 100 : ms / 20);
+      const quick = (ms: number) => ms / 5;
       const node = new EdgeNode({
         addresses: [`ws://${host}:${proxy.port}`],
         codec: loadCodec(),

@@ -278,10 +278,13 @@ describe("createClient() of ringlet/web", () => {
   it("reconnects when its connection is lost", async () => {
     const client = open();
     await client.set("web", "1");
-    const waits = client.execute(["DEBUG", "SLEEP", "5"]);
+    const waits = client.execute(["BLPOP", "web:empty", 0]);
     waits.catch(() => {});
+    await until(async () =>
+      /blocked_clients:1/.test(await client.execute(["INFO"], { as: "text" })),
+    );
     await post("/", ["CLIENT", "KILL", "TYPE", "normal"]);
-    await expect(waits).rejects.toMatchObject({ code: "CLOSED" });
+    await expect(waits).rejects.toMatchObject({ code: "NOT_RUN" });
     expect(await client.execute(["INCR", "web"])).toBe(2);
   });
 

@@ -116,8 +116,8 @@ describe("health checks", () => {
     const blocked = watch(edge.execute(blocking));
     await advance(120_000);
     expect([blocked, network.ends.length]).toEqual([{}, 2]);
-    // The pings keep the connection open in proxies.
-    expect(network.sent.filter((command) => command === "PING")).toHaveLength(2 * 4);
+    // The main connection pings every second, and the blocked one every 25 s, for proxies.
+    expect(network.sent.filter((command) => command === "PING")).toHaveLength(120 + 4);
     direct.run(...write.map(String));
     await advance();
     expect(blocked).toEqual({ value: expect.anything() });

@@ -17,8 +17,11 @@ describe("createClient()", () => {
     [{ url, pasword: "x" }, "pasword: unknown option: use password"],
     [{ url, requirepass: "x" }, "requirepass: unknown option: use password"],
     [{ ulr: url }, "ulr: unknown option: use url"],
-    [{ url, retries: 3 }, "retries: unknown option: the options are url, password, as, WebSocket"],
-    [{ url: 8104 }, "url: expected a string, not a number"],
+    [
+      { url, retries: 3 },
+      "retries: unknown option: the options are url, password, database, as, WebSocket",
+    ],
+    [{ url: 8104 }, "url: expected a string or an array of strings, not a number"],
     [
       { url, password: 1 },
       "password: expected a string or a function that returns one, not a number",
@@ -56,7 +59,7 @@ describe("createNode() of an edge node", () => {
     [
       { role: "edge", connect: url, maxmemory: 1 },
       "BAD_SETTING",
-      "maxmemory: unknown option: the options are role, connect, password, as, WebSocket",
+      "maxmemory: unknown option: the options are role, connect, password, database, as, WebSocket",
     ],
     [{ role: "edge", connect: [1] }, "BAD_SETTING", "connect[0]: expected a string, not a number"],
     [
