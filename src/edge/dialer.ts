@@ -43,6 +43,7 @@ export class Dialer {
   readonly #detectors = new Map<string, FailureDetector>();
   /** The index of the address for new streams. */
   #current = 0;
+  readonly #slowness = { factor: 1 };
   #timer: Timer | undefined;
   #tickedAt = 0;
 
@@ -136,7 +137,8 @@ export class Dialer {
       new FailureDetector({
         address,
         others: addresses.filter((other) => other !== address),
-        probe: (target, answered) => this.#probe(target, answered),
+        probe: this.#probe.bind(this),
+        slowness: this.#slowness,
         abandoned: (next) => this.leave(address, next),
         blocked,
       });
@@ -145,14 +147,16 @@ export class Dialer {
   }
 
   /** The probe does not log in, because an error reply also shows that the member is running. */
-  #probe(address: string, answered: () => void): () => void {
+  #probe(address: string, answered: () => void, refused?: () => void): () => void {
     const { codec, dial } = this.#parts;
     const client = new StreamClient(codec, (async () => dial(address))());
     const replied = () => {
       client.hangUp();
       answered();
     };
-    client.send(["PING"], replied, () => {});
+    client.send(["PING"], replied, ({ code }) => {
+      if (code === "DIAL_FAILED") refused?.();
+    });
     return () => client.hangUp();
   }
 

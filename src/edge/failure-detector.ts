@@ -11,8 +11,13 @@ import type { MemberStream, StreamLoad } from "./member-stream.ts";
 export interface DetectorParts {
   readonly address: string;
   readonly others: readonly string[];
-  /** Opens a connection, and calls `answered` on a reply. Returns a function that cancels it. */
-  probe(address: string, answered: () => void): () => void;
+  /**
+   * Opens a connection, and calls `answered` on a reply, or `refused` if it cannot be opened.
+   * Returns a function that cancels the probe.
+   */
+  probe(address: string, answered: () => void, refused?: () => void): () => void;
+  /** Shared by the detectors of a client, because a detector ends with its streams. */
+  readonly slowness: { factor: number };
   /** Called before the member's streams are closed. `next` is an address that has answered. */
   abandoned(next: string | undefined): void;
   /** Called if blocking commands wait, and no other stream can ping the member. */
@@ -34,6 +39,8 @@ const SILENT_MS = 3000;
 const SCRIPT_SILENT_MS = 4500;
 /** The same limit if no address answers. A node replies BUSY or aborts a script within 7 s. */
 const UNREACHABLE_MS = 10_000;
+/** On a slow network, a large value delays the probes too. The limit doubles up to this factor. */
+const MAX_SLOWNESS = 16;
 /** How long the member may still reply after another address has answered, in ms. */
 const GRACE_MS = 500;
 /** The interval between probes of the other addresses while none answers, in ms. */
@@ -45,6 +52,8 @@ export class FailureDetector {
   /** How long the client has waited for the member without hearing from it, in ms. */
   #silentMs = 0;
   #hadScript = false;
+  /** True if the member has refused the probe during the present silence. */
+  #isRefusing = false;
   #cancelProbes: (() => void)[] = [];
   /** The first other address that has answered during the present silence. */
   #next: string | undefined;
@@ -86,7 +95,9 @@ export class FailureDetector {
   /** Ends the present silence and its probes. */
   reset(): void {
     this.#silentMs = 0;
+    this.#answeredAtMs = 0;
     this.#next = undefined;
+    this.#isRefusing = false;
     for (const cancel of this.#cancelProbes.splice(0)) cancel();
   }
 
@@ -94,6 +105,7 @@ export class FailureDetector {
   #checkStream(stream: MemberStream, load: StreamLoad, awaits: boolean): void {
     if (stream.isClosed) return;
     if (stream.wasHeard) stream.idleMs = 0;
+    if (stream.wasHeard && load.patienceMs === 0) this.#parts.slowness.factor = 1;
     if (stream.wasHeard || !awaits) stream.overdueMs = 0;
     stream.wasHeard = false;
     stream.idleMs += TICK_MS;
@@ -110,17 +122,25 @@ export class FailureDetector {
   }
 
   #checkMember(limitMs: number): void {
-    const { address, others, probe, abandoned } = this.#parts;
+    const { address, others, probe, abandoned, slowness } = this.#parts;
     const silentMs = this.#silentMs;
     // Both addresses may lead to one node, or the network may have returned. The member's own
     // reply then follows shortly.
     const movesAtMs = Math.max(limitMs, this.#answeredAtMs + GRACE_MS);
-    if (silentMs >= (this.#next === undefined ? UNREACHABLE_MS : movesAtMs)) {
+    const wasReached = [...this.streams].some(({ heardAt }) => heardAt !== 0);
+    const hasEvidence = this.#next !== undefined || this.#isRefusing;
+    if (
+      silentMs >= (hasEvidence ? movesAtMs : UNREACHABLE_MS * (wasReached ? slowness.factor : 1))
+    ) {
+      if (wasReached && !hasEvidence) slowness.factor = Math.min(2 * slowness.factor, MAX_SLOWNESS);
       abandoned(this.#next);
       this.reset();
       for (const stream of [...this.streams]) stream.fail(notResponding(stream));
     } else if (silentMs === PROBE_MS) {
-      this.#cancelProbes.push(probe(address, () => this.reset()));
+      const refused = () => {
+        this.#isRefusing = true;
+      };
+      this.#cancelProbes.push(probe(address, () => this.reset(), refused));
     } else if (this.#next === undefined && silentMs % PROBE_AGAIN_MS === PROBE_OTHERS_MS) {
       for (const other of others) {
         const answered = () => {

@@ -69,6 +69,11 @@ export class MemberStream extends StreamClient {
     this.#runtime = runtime;
   }
 
+  /** True if the member owes the reply to a request. */
+  get hasRequests(): boolean {
+    return this.nextWaiter !== undefined;
+  }
+
   cancel(): void {
     this.isCancelled = true;
     this.hangUp();

@@ -1,5 +1,6 @@
 // Classifies the commands of a remote client by whether they can be retried after a disconnect.
 
+import { RingletError } from "../base/errors.ts";
 import { READ_COMMANDS } from "../base/generated/commands.ts";
 import type { CommandArgument, Waiter } from "../client/pipelined-client.ts";
 import { mayBlock } from "../client/shared-commands.ts";
@@ -16,13 +17,13 @@ export type RequestKind = "read" | "write" | "transaction" | "connection";
 /** Commands that are not in this set are treated as writes. */
 const READS: ReadonlySet<string> = new Set(READ_COMMANDS);
 
-const SCRIPT = /^(?:eval|evalsha|fcall)(?:_ro)?$/i;
+export const SCRIPT = /^(?:eval|evalsha|fcall)(?:_ro)?$/i;
 
 /**
  * How long a connection waits for a reply from a member that answers other connections, in ms.
  * The time of a read exceeds the wait for a quorum, and that of a script exceeds its time limit.
  */
-const PATIENCE_MS = { read: 8000, other: 30_000, script: 150_000 } as const;
+export const PATIENCE_MS = { read: 8000, other: 30_000, script: 150_000 } as const;
 /** The slowest upload that is not mistaken for silence. */
 const MIN_BYTES_PER_MS = 16;
 
@@ -87,3 +88,10 @@ function kindOf(name: string): RequestKind {
   if (name === "multi") return "transaction";
   return READS.has(name) || name === "watch" ? "read" : "write";
 }
+
+export const outcomeUnknown = (cause: RingletError): RingletError =>
+  new RingletError(
+    "OUTCOME_UNKNOWN",
+    `the write may or may not have been applied (${cause.message}): read the data before you retry`,
+    { cause },
+  );

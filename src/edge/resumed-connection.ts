@@ -23,7 +23,7 @@ import type { RespValue } from "../codec/resp-value.ts";
 import type { Dialer } from "./dialer.ts";
 import type { MemberStream, StreamLoad } from "./member-stream.ts";
 import { MAX_SERIES_WRITES } from "./protocol.ts";
-import { EdgeRequest } from "./requests.ts";
+import { EdgeRequest, outcomeUnknown } from "./requests.ts";
 
 /** The behaviour in which edge nodes and other clients differ. */
 export interface ConnectionRules {
@@ -465,13 +465,6 @@ const otherRun = (): RingletError =>
   new RingletError(
     "CLOSED",
     "the member that received it has restarted, or the node has connected to another member",
-  );
-
-const outcomeUnknown = (cause: RingletError): RingletError =>
-  new RingletError(
-    "OUTCOME_UNKNOWN",
-    `the write may or may not have been applied (${cause.message}): read the data before you retry`,
-    { cause },
   );
 
 const ignored = () => {};

@@ -1,6 +1,6 @@
 /** Implements createClient(), a WebSocket client that works on any runtime with WebSockets. */
 
-import { readOptions } from "../../base/options/options.ts";
+import { type OptionReader, readOptions, wrongOption } from "../../base/options/options.ts";
 import { callable } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../client/call-options.ts";
@@ -21,6 +21,12 @@ export interface CreateClientOptions extends RemoteOptions {
    */
   readonly url: string | readonly string[];
   /**
+   * In a Durable Object: its `ctx`. The client then keeps a WebSocket, and closes it after a minute
+   * without use, so that the object can hibernate. Without this option, a client in a Worker sends
+   * its commands over HTTP.
+   */
+  readonly object?: { readonly id: unknown; readonly storage: unknown } | undefined;
+  /**
    * The WebSocket class. Defaults to the runtime's global class. Before Node.js 22, pass the class
    * from the `ws` package.
    */
@@ -32,10 +38,19 @@ export const WEB_READERS = {
   WebSocket: callable<WebSocketClass>(),
 } as const;
 
+/** An outgoing socket keeps a Durable Object awake, so it is closed after this many idle ms. */
+const OBJECT_IDLE_MS = 60_000;
+
+const objectState: OptionReader<object> = (value, at) => {
+  if (typeof value === "object" && value !== null && "storage" in value) return value;
+  throw wrongOption(at, "the ctx of a Durable Object", value);
+};
+
 const READERS = {
   url: urls,
   ...REMOTE_READERS,
   ...WEB_READERS,
+  object: objectState,
 } as const;
 
 const NAMING = { alsoCalled: { requirepass: "password", connect: "url" } } as const;
@@ -61,10 +76,22 @@ export type CreateClient = {
   <_F extends AnyFormat = "bytes">(options: CreateClientOptions & AsBytes): RemoteClient;
 };
 
-/** Builds createClient() from a runtime's codec loader. */
-export function clientMaker(loadCodec: () => ClientCodec): CreateClient {
+/**
+ * Builds createClient() from a runtime's codec loader. `withoutSocket` creates the client on a
+ * runtime where only a Durable Object can keep a socket.
+ */
+export function clientMaker(
+  loadCodec: () => ClientCodec,
+  withoutSocket?: (parts: RemoteClientParts) => RemoteClient,
+): CreateClient {
   return (options: CreateClientOptions): RemoteClient => {
-    const { url, password = () => "", WebSocket, ...rest } = readOptions(READERS, options, NAMING);
+    const {
+      url,
+      password = () => "",
+      WebSocket,
+      object,
+      ...rest
+    } = readOptions(READERS, options, NAMING);
     if (url === undefined || url.length === 0) {
       throw new SettingError(
         "url",
@@ -81,6 +108,7 @@ export function clientMaker(loadCodec: () => ClientCodec): CreateClient {
       onWake,
       password,
     };
-    return new RemoteClient(parts);
+    if (object !== undefined) return new RemoteClient({ ...parts, idleTimeoutMs: OBJECT_IDLE_MS });
+    return withoutSocket?.(parts) ?? new RemoteClient(parts);
   };
 }

@@ -19,7 +19,7 @@ describe("createClient()", () => {
     [{ ulr: url }, "ulr: unknown option: use url"],
     [
       { url, retries: 3 },
-      "retries: unknown option: the options are url, password, database, as, WebSocket",
+      "retries: unknown option: the options are url, password, database, as, WebSocket, object",
     ],
     [{ url: 8104 }, "url: expected a string or an array of strings, not a number"],
     [
