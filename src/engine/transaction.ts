@@ -150,6 +150,15 @@ export class Transaction {
     if (row.facts.group === "scripting") this.runsScripts = true;
   }
 
+  /** Returns the database in which each command runs. `database` is selected at the start. */
+  databasesFrom(database: number): number[] {
+    let selects = 0;
+    return this.names.map((_, index) => {
+      if (this.#selectedAt[selects] === index) database = this.selected[selects++]!;
+      return database;
+    });
+  }
+
   #addSelect(args: Arguments, databases: number): void {
     try {
       this.selected.push(selectedBy(args, databases));
@@ -178,11 +187,12 @@ export class Transaction {
     isOnKeys: (name: string, args: readonly Uint8Array[]) => boolean,
   ): SplitTransaction {
     const onKeys: QueuedCommand[] = [];
-    let selects = 0;
+    const databases = this.databasesFrom(database);
     const places = this.commands.map((args, index) => {
       const name = this.names[index]!;
-      if (this.#selectedAt[selects] === index) database = this.selected[selects++]!;
-      return isOnKeys(name, args) ? onKeys.push({ database, args }) - 1 : undefined;
+      return isOnKeys(name, args)
+        ? onKeys.push({ database: databases[index]!, args }) - 1
+        : undefined;
     });
     const merge: SplitTransaction["merge"] = (replies, runQueued) => (reply) => {
       if (replies === undefined) return reply.nullArray();

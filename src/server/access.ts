@@ -273,16 +273,17 @@ export class Access {
 
   /**
    * Throws a NOPERM CommandError, and records the denial, if the client may not run the command.
-   * For `isIndexChecked`, see Permissions.check().
+   * `database` is selected when the command runs. For `isIndexChecked`, see Permissions.check().
    */
   require(
     session: ClientState,
     row: CommandRow,
     args: ArgumentReader,
+    database: number,
     { isIndexChecked = false, isInScript = false } = {},
   ): void {
     const { permissions, transaction, ticket } = session;
-    const denial = permissions?.check(row, args, isIndexChecked);
+    const denial = permissions?.check(row, args, database, isIndexChecked);
     if (denial === undefined) return;
     if (ticket === undefined) {
       const context = isInScript ? "lua" : transaction === undefined ? "toplevel" : "multi";

@@ -8,7 +8,7 @@ import type { Keyspaces } from "../engine/keyspace.ts";
 import { transactionTooLong } from "../engine/transaction.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import { type Arguments, ListedArguments } from "../store/arguments.ts";
-import { CommandError } from "../store/command.ts";
+import { CommandError, runsScripts } from "../store/command.ts";
 import { type Access, USERS_PENDING } from "./access.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
@@ -29,7 +29,7 @@ export interface AdmittingNode {
   readonly table: Pick<CommandTable, "get">;
   readonly state: ServingState;
   readonly keyspaces: Keyspaces<ClientState>;
-  readonly ring: Pick<RingKeyspace, "commands"> | undefined;
+  readonly ring: Pick<RingKeyspace, "commands" | "ring"> | undefined;
   readonly backend: Backend | undefined;
   readonly scripts: Scripts | undefined;
   /** True while EXEC is running its queued commands. */
@@ -99,7 +99,7 @@ export function requireLogin(
 }
 
 function requirePermission(
-  { access, backend, table }: AdmittingNode,
+  { access, backend, ring, table }: AdmittingNode,
   session: ClientState,
   row: ServerRow,
   args: Arguments,
@@ -107,12 +107,22 @@ function requirePermission(
   const { transaction } = session;
   // Neither a backend nor the member that runs a transaction checks the indexes of a query.
   const isIndexChecked = backend === undefined && transaction === undefined;
-  access.require(session, row, args, { isIndexChecked });
+  const database = transaction?.selected.at(-1) ?? session.database;
+  access.require(session, row, args, database, { isIndexChecked });
+  const isBoundScript = runsScripts(row.facts) && session.permissions!.isBound;
+  if (isBoundScript && ring?.ring.bindsDatabases === "no") {
+    throw new CommandError(
+      "NOPERM until all members are upgraded from 0.9.0, a client that is bound to databases cannot run scripts; nothing was run",
+    );
+  }
   if (row.fullName !== "exec" || session.user === undefined) return;
   // The user's rules may have changed since the commands were queued.
   session.lastCommand = row.fullName;
-  for (const [index, words] of transaction?.commands.entries() ?? []) {
-    access.require(session, table.get(transaction!.names[index]!)!, new ListedArguments(words));
+  if (transaction === undefined) return;
+  const databases = transaction.databasesFrom(session.database);
+  for (const [index, words] of transaction.commands.entries()) {
+    const queued = table.get(transaction.names[index]!)!;
+    access.require(session, queued, new ListedArguments(words), databases[index]!);
   }
 }
 

@@ -4,9 +4,11 @@ import { CONNECTION_AT, CONNECTION_WORD, GATE } from "../base/layouts/calls.ts";
 import type { Client, NumberedWrite, ReadsFrom, RequestObserver } from "../engine/client.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import type { Origin } from "../engine/origin.ts";
+import { EVERY_DATABASE } from "../engine/permissions/databases-of.ts";
 import type { DisabledCommands } from "../engine/permissions/disabled-commands.ts";
 import type { FastRules } from "../engine/permissions/fast-rules.ts";
 import type { Permissions } from "../engine/permissions/permissions.ts";
+import { scriptPermissionsOf } from "../engine/permissions/script-permissions.ts";
 import { type Transaction, WatchedKeys } from "../engine/transaction.ts";
 import type { EntryQueue } from "../ring/commands/batches/entry-queue.ts";
 import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
@@ -32,7 +34,7 @@ export interface User {
   readonly name: string;
   /** Both are undefined if the user may do everything. */
   readonly permissions: Permissions | undefined;
-  readonly fastRules: FastRules | undefined;
+  readonly fastRulesIn: ((database: number) => FastRules) | undefined;
   readonly needsNoPassword: boolean;
   accepts(password: Uint8Array): boolean;
 }
@@ -87,7 +89,9 @@ export class ClientState implements Client {
   #user: User | undefined;
   #disabled: DisabledCommands | undefined;
   #fastRules: FastRules | undefined;
-  #lasting: Map<LastingCommand, { row: CommandRow; args: ListedArguments }> | undefined;
+  #lasting:
+    | Map<LastingCommand, { row: CommandRow; args: ListedArguments; database: number }>
+    | undefined;
   /** The memory of the largest command that `#lasting` has held until the connection closes. */
   #lastingBytes = 0;
   #blockedBytes = 0;
@@ -279,6 +283,7 @@ export class ClientState implements Client {
     this.#store.memory.words[(this.kernelConnection >>> 2) + CONNECTION_WORD.database] = index;
     if (this.#strict !== undefined) this.setHostOnly("strict", this.#strict.has(index));
     if (this.#fenced !== undefined) this.setHostOnly("fenced", this.#fenced.has(index));
+    if (this.#user?.permissions?.isBound) this.#writeFlags();
   }
 
   /**
@@ -338,7 +343,10 @@ export class ClientState implements Client {
   }
 
   maySelectInRun(database: number): boolean {
-    return this.#fenced?.has(database) !== true && this.#strict?.maySelect(this, database) === true;
+    if (this.#fenced?.has(database) || !this.#strict?.maySelect(this, database)) return false;
+    // The rest of the run is checked with the rules of the database in which the run began.
+    const rulesIn = this.#user?.fastRulesIn;
+    return rulesIn?.(database) === rulesIn?.(this.#database);
   }
 
   selectInRun(database: number): void {
@@ -412,7 +420,7 @@ export class ClientState implements Client {
   }
 
   get readableKeys(): ReadableKeys | undefined {
-    return this.permissions;
+    return this.permissions?.keysIn(this.#database);
   }
 
   get isRestricted(): boolean {
@@ -421,7 +429,8 @@ export class ClientState implements Client {
 
   get scriptPermissions(): string | undefined {
     const { permissions } = this;
-    const own = permissions?.allowsAnyScript === false ? permissions.encoded : undefined;
+    const own =
+      permissions?.allowsAnyScript === false ? scriptPermissionsOf(permissions) : undefined;
     return this.#disabled?.scriptPermissions(permissions) ?? own;
   }
 
@@ -460,7 +469,7 @@ export class ClientState implements Client {
 
   /** Ends the subscriptions and collections that are not allowed. Returns true for a subscription. */
   #dropForbidden(permissions: Permissions): boolean {
-    this.followed?.keepOnly((name) => permissions.meets({ kind: "read", name }));
+    this.followed?.keepOnly((name) => permissions.meets({ kind: "read", name }, EVERY_DATABASE));
     return this.subscriber?.keepOnly(permissions) === true;
   }
 
@@ -469,7 +478,11 @@ export class ClientState implements Client {
     if (kind === "blocking") this.#blockedBytes = lastingBytes(row, args);
     else this.#lastingBytes = Math.max(this.#lastingBytes, lastingBytes(row, args));
     this.#lasting ??= new Map();
-    this.#lasting.set(kind, { row, args: new ListedArguments(args.copy()) });
+    this.#lasting.set(kind, {
+      row,
+      args: new ListedArguments(args.copy()),
+      database: this.#database,
+    });
   }
 
   /** Remembers a blocking command until its reply is ready. */
@@ -505,7 +518,7 @@ export class ClientState implements Client {
   mayContinue(kind: LastingCommand, otherwise = true): boolean {
     const command = this.#lasting?.get(kind);
     if (command === undefined) return otherwise;
-    return this.permissions?.check(command.row, command.args) === undefined;
+    return this.permissions?.check(command.row, command.args, command.database) === undefined;
   }
 
   /** Marks the client as unauthenticated and ends its subscriptions. */
@@ -636,7 +649,8 @@ export class ClientState implements Client {
     const onlyTracks =
       reasons === HOST_REASONS.tracking && this.tracker?.options.mode === "default";
     if (onlyTracks && usesRuns && this.#authenticated) flags |= CONNECTION.tracked;
-    this.#fastRules = this.#disabled?.fastRules(this.#user?.fastRules) ?? this.#user?.fastRules;
+    const own = this.#user?.fastRulesIn?.(this.#database);
+    this.#fastRules = this.#disabled?.fastRules(own) ?? own;
     if (this.#fastRules !== undefined) flags |= CONNECTION.restricted;
     if (this.#protocol === 3) flags |= CONNECTION.resp3;
     if (this.#noTouch) flags |= CONNECTION.noTouch;
@@ -668,7 +682,7 @@ export interface SessionLevels {
  * - state: the serving state does not allow all commands.
  * - tracking: the client uses client-side caching.
  * - disk: the disk does not accept writes.
- * - ticket: the client's ticket does not cover all keys.
+ * - ticket: the client's ticket does not cover all keys and databases.
  * - slots: this member has lost hash slots, and is finding out whether the client routes by slot.
  * - users: this member may have outdated ACL users.
  * - sentinel: the client is on the Sentinel port, which has no commands on keys.

@@ -83,6 +83,8 @@ import { type HoldersRing, WriteHolders } from "./write-holders.ts";
 /** The parts of the ring that client commands use. */
 export interface ClientsRing extends VotingRing, HoldersRing, Pick<RingLinks, "tell"> {
   readonly missedWrites: HoldersRing["missedWrites"] & { readonly isOutOfMemory: boolean };
+  /** See Ring.bindsDatabases. */
+  readonly bindsDatabases?: "yes" | "no" | "unknown";
   /** The capabilities negotiated with each member. */
   readonly capabilities: Pick<MemberCapabilities, "with">;
   /** Writes stored for unavailable members (hinted handoff). */

@@ -3,13 +3,15 @@
  * standalone node. Durable Objects use this to hibernate with open WebSockets.
  */
 
-import { type Grant, readGrant } from "../engine/permissions/grant.ts";
+import { readGrant } from "../engine/permissions/grant.ts";
+import type { Permissions } from "../engine/permissions/permissions.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../ring/messages/audience.ts";
+import type { Need } from "../store/needs.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import { type ClientState, DEFAULT_USER } from "./client-state.ts";
 import type { ClientHandle } from "./clients.ts";
 import { setReplies } from "./commands/client/reply.ts";
-import { Subscriber } from "./messages/subscriber.ts";
+import { Subscriber, subscriptionNeed } from "./messages/subscriber.ts";
 import { PageFeed, type SavedFeed } from "./offline/page-feed.ts";
 import type { SavedFollowing } from "./pushes/change-pushes.ts";
 import type { CommandHost } from "./session-command.ts";
@@ -46,6 +48,11 @@ interface SavedTicket extends Omit<Ticket, "grant" | "print"> {
   readonly key: string;
   /** The grant, in the form of the "ringlet" claim. */
   readonly claim: unknown;
+  /**
+   * The expiration time of a ticket that is bound to databases. Its `expiresAt` is 0, because
+   * release 0.9.0 cannot read the claim, and must close the connection.
+   */
+  readonly boundUntil?: number;
 }
 
 /** A value that survives JSON.stringify(). */
@@ -97,7 +104,8 @@ export function saveSession(
 }
 
 function saveTicket({ grant, print, ...facts }: Ticket, { keys }: LoginPrints): SavedTicket {
-  return { ...facts, key: keys.get(print)!, claim: grant.claim };
+  const saved = { ...facts, key: keys.get(print)!, claim: grant.claim };
+  return grant.isBound ? { ...saved, expiresAt: 0, boundUntil: facts.expiresAt } : saved;
 }
 
 function saveSubscriptions({ names }: Subscriber): SavedSession["subscriptions"] {
@@ -130,6 +138,8 @@ export function restoreSession(
     const ticket = restoreTicket(login, prints);
     if (ticket === undefined || !host.access.readmit(client, ticket)) return "ticket";
   }
+  // The object may have started with other users since the state was saved.
+  if (session.user?.permissions && !allowsPushes(session.user.permissions, saved)) return "user";
   // A loop is faster than Object.assign() on an object with setters.
   const fields: Record<PlainField, unknown> = session;
   for (const name of Object.keys(saved.fields) as PlainField[]) fields[name] = saved.fields[name];
@@ -150,11 +160,31 @@ export function restoreSession(
   return undefined;
 }
 
+/** Returns true if permissions allow the saved subscriptions, change stream and offline page. */
+function allowsPushes(permissions: Permissions, { subscriptions, following, feed }: SavedSession) {
+  const meets = (kind: Need["kind"], names: readonly string[], database: number) =>
+    names.every((name) => permissions.meets({ kind, name }, database));
+  const [database, keys, prefixes] = following?.followed ?? [0, [], []];
+  return (
+    meets("read", keys, database) &&
+    meets("prefix", prefixes, database) &&
+    (feed === undefined || meets("prefix", feed.prefixes, feed.database)) &&
+    SUBSCRIPTION_KINDS.every((kind) =>
+      (subscriptions?.[kind] ?? []).every((name) =>
+        permissions.meetsForChannel(subscriptionNeed(kind, name)),
+      ),
+    )
+  );
+}
+
 /** Returns undefined if the ticket's key is no longer configured. */
 function restoreTicket(saved: SavedTicket, prints: LoginPrints): Ticket | undefined {
-  const { subject, expiresAt, key, claim } = saved;
+  const { subject, key, claim } = saved;
+  const expiresAt = saved.boundUntil ?? saved.expiresAt;
+  const grant = readGrant(claim);
+  if (typeof grant === "string") return undefined;
   for (const [print, fingerprint] of prints.keys) {
-    if (fingerprint === key) return { subject, expiresAt, print, grant: readGrant(claim) as Grant };
+    if (fingerprint === key) return { subject, expiresAt, print, grant };
   }
   return undefined;
 }

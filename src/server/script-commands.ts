@@ -149,9 +149,10 @@ class ServerScriptHost implements ScriptHost {
       if (tooLong) return new RingRefusal(tooLong);
     }
     try {
-      if (client instanceof ClientState) this.#host.access.require(client, row, args, IN_SCRIPT);
+      if (client instanceof ClientState)
+        this.#host.access.require(client, row, args, database, IN_SCRIPT);
       else if (client instanceof ScriptReach)
-        this.#permissions.require(client.permissions, row, args);
+        this.#permissions.require(client.permissions, row, args, database);
     } catch (error) {
       if (error instanceof CommandError) return error.message;
       throw error;

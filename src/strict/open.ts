@@ -111,7 +111,15 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
         messages.note();
         opened?.publish(...message);
       };
-      addLogScripts(store, log, guard, parts.lua, publish, shards?.scriptSlot(store));
+      const { supervisor } = addLogScripts(
+        store,
+        log,
+        guard,
+        parts.lua,
+        publish,
+        shards?.scriptSlot(store),
+      );
+      supervisor.allBindDatabases = () => (node.ring?.bindsDatabases ?? "yes") === "yes";
     },
   });
   const messages = new ScriptMessages(

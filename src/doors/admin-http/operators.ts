@@ -1,5 +1,6 @@
 // Decides who may administer a node over HTTP: those who may run CONFIG SET on its client port.
 
+import { EVERY_DATABASE } from "../../engine/permissions/databases-of.ts";
 import type { Permissions } from "../../engine/permissions/permissions.ts";
 import { DEFAULT_USER } from "../../server/client-state.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
@@ -15,7 +16,8 @@ export interface Operators {
 
 export function operatorsOf({ access, table }: Pick<Dispatcher, "access" | "table">): Operators {
   const isAdministrator = (permissions: Permissions | undefined) =>
-    permissions?.selectors.some((one) => one.allows(table.get("config|set")!)) ?? true;
+    permissions?.selectorsIn(EVERY_DATABASE).some((one) => one.allows(table.get("config|set")!)) ??
+    true;
   const mustLogIn = () =>
     !access.isOpen || !isAdministrator(access.users?.get(DEFAULT_USER)?.permissions);
   return {

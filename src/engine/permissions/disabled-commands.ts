@@ -8,6 +8,7 @@ import type { Arguments } from "../../store/arguments.ts";
 import { type CommandRow, type CommandTable, unknownCommand } from "../command-table.ts";
 import { type FastRules, rulesAllowing, rulesWithout } from "./fast-rules.ts";
 import type { Permissions } from "./permissions.ts";
+import { scriptPermissionsOf } from "./script-permissions.ts";
 import { UserPermissions } from "./user-permissions.ts";
 
 type Table = Pick<CommandTable, "get" | "rows" | "allRows" | "commandOf">;
@@ -63,7 +64,8 @@ export class DisabledCommands {
   scriptPermissions(own: Permissions = this.#everything): string | undefined {
     if (this.#inScripts.size === 0) return undefined;
     if (!this.#encoded.has(own)) {
-      this.#encoded.set(own, own.encodedWithout(this.#inScripts, this.#callable));
+      const encoded = own.encodedWithout(this.#inScripts, this.#callable);
+      this.#encoded.set(own, scriptPermissionsOf(own, encoded));
     }
     return this.#encoded.get(own);
   }

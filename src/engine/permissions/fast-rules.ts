@@ -11,7 +11,7 @@ import { CHECKED_COMMANDS } from "../../base/run-commands.ts";
 import type { CommandRow, CommandTable } from "../command-table.ts";
 import { keyFlagsOf } from "./key-flags.ts";
 import { kindsOf } from "./needs-of.ts";
-import type { Permissions, Selector } from "./permissions.ts";
+import { hasDatabase, type Permissions, type Selector } from "./permissions.ts";
 
 const COMMAND_BYTES = 8;
 const PATTERN_BYTES = 8;
@@ -61,11 +61,28 @@ export function rulesWithout(rules: FastRules, names: ReadonlySet<string>): Fast
   return { bytes, byName: new Map([...rules.byName].filter(([name]) => !names.has(name))) };
 }
 
-export class UserFastRules implements FastRules {
+/**
+ * Returns a function that gives a user's rules in a database. Databases with the same selectors get
+ * the same object. The fast paths have no command that reaches another database.
+ */
+export function fastRulesByDatabase(permissions: Permissions, table: Pick<CommandTable, "get">) {
+  const byDatabase: FastRules[] = [];
+  const bySelectors = new Map<string, FastRules>();
+  const create = (database: number): FastRules => {
+    const name = permissions.selectors.map((one) => Number(hasDatabase(one, database))).join("");
+    if (!bySelectors.has(name)) {
+      bySelectors.set(name, new UserFastRules(permissions.selectorsIn(database), table));
+    }
+    return bySelectors.get(name)!;
+  };
+  return (database: number): FastRules => (byDatabase[database] ??= create(database));
+}
+
+class UserFastRules implements FastRules {
   readonly bytes: Uint8Array;
   readonly byName = new Map<string, FastRule>();
 
-  constructor({ selectors }: Permissions, table: Pick<CommandTable, "get">) {
+  constructor(selectors: readonly Selector[], table: Pick<CommandTable, "get">) {
     const bytes = new Uint8Array(MAX_BYTES);
     const numbers = new Map<string, number>();
     let end = TEXTS_AT;
@@ -115,7 +132,7 @@ function ruleOf(row: CommandRow, selector: Selector): FastRule | undefined {
     (prefix) => (!reads || read.hasAllFrom(prefix)) && (!writes || write.hasAllFrom(prefix)),
   );
   const names = [...new Set([...read.names, ...write.names])].filter((name) =>
-    kinds.every((kind) => selector.meets({ kind, name })),
+    kinds.every((kind) => selector.covers({ kind, name })),
   );
   const patterns = [
     ...prefixes.map((prefix) => ({ text: fromLatin1(prefix), isPrefix: true })),

@@ -3,14 +3,16 @@
  *
  *     { "read": ["room:*"], "write": ["room:7:ann"], "commands": ["@hash", "get"], "admin": true }
  *
- * Every field is optional, and an omitted field grants nothing. The exception is "commands", which
- * only restricts: without it, all commands are allowed. "admin" allows administrative commands and
- * all keys. The ticket of a cluster member has "groups", the Raft groups that it may join.
+ * Every field is optional, and an omitted field grants nothing. The exceptions are "commands" and
+ * "databases", such as [21], which only restrict: without them, all are allowed. "admin" allows
+ * administrative commands and all keys. The ticket of a cluster member has "groups", the Raft groups
+ * that it may join.
  */
 import type { ArgumentReader } from "../../store/arguments.ts";
 import type { Need } from "../../store/needs.ts";
 import type { CommandRow } from "../command-table.ts";
 import { categoriesOf, withEarlierCategories } from "./categories.ts";
+import { asksForLimits } from "./databases-of.ts";
 import { KeyNames } from "./key-names.ts";
 import { keyIndexesOf } from "./needs-of.ts";
 import { type Denial, meetsKeyNeed, Permissions, type Selector } from "./permissions.ts";
@@ -21,6 +23,8 @@ interface Claim {
   readonly groups: readonly string[];
   readonly commands: readonly string[] | undefined;
   readonly admin: boolean;
+  /** Absent unless the ticket is bound, because release 0.9.0 refuses the field. */
+  readonly databases?: readonly number[];
 }
 
 export class Grant extends Permissions implements Selector {
@@ -33,17 +37,19 @@ export class Grant extends Permissions implements Selector {
    * "@hash". Undefined allows all commands.
    */
   readonly commands: ReadonlySet<string> | undefined;
+  readonly databases: ReadonlySet<number> | undefined;
   readonly isAdmin: boolean;
   /** The groups that a cluster member may join. */
   readonly groups: KeyNames;
 
   constructor(claim: Claim) {
     super();
-    const { read, write, groups, commands, admin } = claim;
+    const { read, write, groups, commands, admin, databases } = claim;
     this.claim = claim;
     this.read = admin ? ALL : namesOf(read);
     this.write = admin ? ALL : namesOf(write);
     this.commands = commands ? new Set(commands.map((name) => name.toLowerCase())) : undefined;
+    this.databases = databases && new Set(databases);
     this.isAdmin = admin;
     this.groups = namesOf(groups);
   }
@@ -95,13 +101,19 @@ export class Grant extends Permissions implements Selector {
   }
 
   /** A channel is treated as a key with the same name. */
-  override meets({ kind, name }: Need): boolean {
+  covers({ kind, name }: Need): boolean {
     return meetsKeyNeed(this, { kind: AS_KEYS[kind] ?? kind, name });
   }
 
-  errorOf({ row }: Denial): string {
-    const { read, write, commands } = this;
-    const only = commands === undefined ? "" : `, only with ${shown([...commands])}`;
+  errorOf({ row, database }: Denial): string {
+    const { read, write, commands, databases } = this;
+    const bound = databases && `"databases": [${[...databases]}]`;
+    if (database !== undefined) {
+      return `NOPERM No permissions to access database: the ticket has ${bound}, so this '${row.fullName}' was not run. Select one of these databases, and name no other`;
+    }
+    const only =
+      (commands === undefined ? "" : `, only with ${shown([...commands])}`) +
+      (bound === undefined ? "" : `, and has ${bound}`);
     return `NOPERM the ticket does not allow this '${row.fullName}', and it was not run; it allows reading ${shown(read.written)} and writing ${shown(write.written)}${only}`;
   }
 }
@@ -121,19 +133,34 @@ export function readGrant(claim: unknown): Grant | string {
   if (!isObject(claim)) return 'it has no "ringlet" claim with its permissions';
   const unknown = Object.keys(claim).find((name) => !CLAIMS.has(name));
   if (unknown !== undefined) return `its "ringlet" claim has an unknown field "${unknown}"`;
-  const { read = [], write = [], groups = [], commands, admin = false } = claim;
+  const { read = [], write = [], groups = [], commands, admin = false, databases } = claim;
   if (!isNames(read) || !isNames(write) || !isNames(groups) || !isNames(commands ?? [])) {
     return `"read", "write", "groups" and "commands" in its "ringlet" claim must be lists of at most ${MAX_NAMES} strings`;
   }
   if (typeof admin !== "boolean") return '"admin" in its "ringlet" claim must be true or false';
-  return new Grant({ read, write, groups, commands: commands as Claim["commands"], admin });
+  const unbound = { read, write, groups, commands: commands as Claim["commands"], admin };
+  if (databases === undefined) return new Grant(unbound);
+  if (!isDatabases(databases)) {
+    return `"databases" in its "ringlet" claim must be a list of at most ${MAX_NAMES} database numbers, such as [1]`;
+  }
+  if (admin || groups.length !== 0) {
+    return '"admin" and "groups" in its "ringlet" claim reach all databases, so they cannot be combined with "databases"';
+  }
+  return new Grant({ ...unbound, databases });
 }
 
 const ALL = new KeyNames(["*"]);
 const NONE = new KeyNames([]);
 const namesOf = (written: readonly string[]) =>
   written.length === 0 ? NONE : new KeyNames(written);
-const CLAIMS: ReadonlySet<string> = new Set(["read", "write", "groups", "commands", "admin"]);
+const CLAIMS: ReadonlySet<string> = new Set([
+  "read",
+  "write",
+  "groups",
+  "commands",
+  "admin",
+  "databases",
+]);
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
@@ -147,14 +174,12 @@ function isNames(value: unknown): value is readonly string[] {
   );
 }
 
-/**
- * Limits that any client may read, so that it can avoid requests that would close its connection.
- */
-const LIMITS: ReadonlySet<string> = new Set(["proto-max-bulk-len", "client-query-buffer-limit"]);
-
-function asksForLimits(args: ArgumentReader): boolean {
-  for (let index = 2; index < args.length; index++) if (!LIMITS.has(args.word(index))) return false;
-  return true;
+function isDatabases(value: unknown): value is readonly number[] {
+  return (
+    Array.isArray(value) &&
+    value.length <= MAX_NAMES &&
+    value.every((index) => Number.isSafeInteger(index) && index >= 0)
+  );
 }
 
 function isNamed(commands: ReadonlySet<string>, row: CommandRow): boolean {

@@ -1,4 +1,4 @@
-/** The command, key and channel rules of an ACL user, or of one of its selectors. */
+/** The command, key, channel and database rules of an ACL user, or of one of its selectors. */
 
 import type { ArgumentReader } from "../../store/arguments.ts";
 import type { Need } from "../../store/needs.ts";
@@ -19,27 +19,32 @@ export interface SelectorRules {
   readonly commands: readonly string[];
   readonly keys: readonly (readonly [pattern: string, access: "R" | "W" | "RW"])[];
   readonly channels: readonly string[];
+  /** In ascending order. Absent if the rules apply in all databases. */
+  readonly databases?: readonly number[];
 }
 
 export class UserSelector implements Selector {
   readonly read: KeyNames;
   readonly write: KeyNames;
   readonly channels: KeyNames;
+  readonly databases: ReadonlySet<number> | undefined;
   readonly hasAllCommands: boolean;
   readonly #commands: readonly string[];
   readonly #verdicts = new WeakMap<CommandRow, boolean>();
 
-  constructor({ commands, keys, channels }: SelectorRules) {
+  constructor({ commands, keys, channels, databases }: SelectorRules) {
     const keysWith = (letter: string) =>
       keys.filter(([, access]) => access.includes(letter)).map(([pattern]) => pattern);
     this.read = new KeyNames(keysWith("R"), "glob");
     this.write = new KeyNames(keysWith("W"), "glob");
     this.channels = new KeyNames(channels, "glob");
+    this.databases = databases && new Set(databases);
     this.hasAllCommands = commands.every((rule) => rule.startsWith("+"));
     this.#commands = commands;
   }
 
   get hasEverything(): boolean {
+    if (this.databases !== undefined) return false;
     return this.hasAllCommands && this.read.isAll && this.write.isAll && this.channels.isAll;
   }
 
@@ -61,7 +66,7 @@ export class UserSelector implements Selector {
     return this.#commands.findLast((rule) => names.includes(rule.slice(1)))![0] === "+";
   }
 
-  meets(need: Need): boolean {
+  covers(need: Need): boolean {
     const { channels, read, write } = this;
     switch (need.kind) {
       case "exists":
@@ -103,6 +108,7 @@ export class UserPermissions extends Permissions {
   /** As in Redis, the reply does not name the key or channel. ACL LOG and ACL DRYRUN do. */
   errorOf(denial: Denial): string {
     const { reason } = describeDenial(denial);
+    if (reason === "database") return "NOPERM No permissions to access database";
     const kind = denial.need?.kind;
     if (reason === "command" || kind === "pattern" || kind === "writeAll") {
       return `NOPERM ${this.explain(denial)}`;
@@ -114,6 +120,7 @@ export class UserPermissions extends Permissions {
     const { reason, object } = describeDenial(denial);
     const { kind } = denial.need ?? {};
     const start = `User ${this.#name} has no permissions to`;
+    if (reason === "database") return `${start} access database ${object}`;
     if (kind === "pattern" || kind === "writeAll") {
       return `${start} ${kind === "pattern" ? "read" : "write"} every key that '${denial.row.fullName}' may access here; nothing was run`;
     }

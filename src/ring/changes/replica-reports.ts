@@ -20,12 +20,16 @@ import { VISIBLE_TO, type Visibility } from "./visibility.ts";
 
 export interface ReportListener {
   /** Invalidates the earlier reads of a key, or of all keys if `key` is undefined. */
-  invalidateReads(key: string | undefined): void;
+  invalidateReads(key: string | undefined, database: number): void;
   /**
    * Announces a change to the clients whose reads are unknown. `isDue` returns true if a client that
    * needs this visibility must be notified now.
    */
-  broadcast(key: string | undefined, isDue: (needed: Visibility) => boolean): void;
+  broadcast(
+    key: string | undefined,
+    isDue: (needed: Visibility) => boolean,
+    database: number,
+  ): void;
 }
 
 export interface ReplicaReportsParts {
@@ -117,11 +121,15 @@ export class ReplicaReports {
     const isDropped = kind === "deleted" && (aux === AUX.gone || aux === AUX.evicted);
     const order = known?.database === database ? time - known.time || step - known.step : 1;
     if (known !== undefined && order <= 0 && !isDropped && !known.reporters.includes(member)) {
-      if (known.isMissed) listener.invalidateReads(key);
+      if (known.isMissed) listener.invalidateReads(key, database);
       if (order === 0) this.#count(known, member);
       // The newer change may never reach this replica, which then returns the older change.
       else
-        listener.broadcast(key, (needed) => known.visibility < needed && needed > known.expected);
+        listener.broadcast(
+          key,
+          (needed) => known.visibility < needed && needed > known.expected,
+          database,
+        );
       return;
     }
     if (known !== undefined) this.#forget(known);
@@ -148,7 +156,7 @@ export class ReplicaReports {
     else this.#keys.set(key, change);
     this.#bytes += bytesOf(change);
     this.#spreading.add(change);
-    listener.invalidateReads(key);
+    listener.invalidateReads(key, database);
     this.#count(change, member);
   }
 
@@ -240,7 +248,7 @@ export class ReplicaReports {
     change.visibility = after;
     // A client that needs more than is expected gets every report, because any may be the last.
     const isDue = (needed: Visibility) => before < needed && !isAwaited(change, needed);
-    this.#parts.listener.broadcast(change.key, isDue);
+    this.#parts.listener.broadcast(change.key, isDue, change.database);
     if (after >= change.expected) this.#spreading.delete(change);
     for (const waiter of change.waiters ?? []) waiter();
     if (after === VISIBLE_TO.allReads) this.#forget(change);
@@ -249,7 +257,11 @@ export class ReplicaReports {
   /** Notifies the clients and resumes the commands that are waiting for more reports of a change. */
   #giveUp(change: Change): void {
     if (!this.#spreading.delete(change)) return;
-    this.#parts.listener.broadcast(change.key, (needed) => isAwaited(change, needed));
+    this.#parts.listener.broadcast(
+      change.key,
+      (needed) => isAwaited(change, needed),
+      change.database,
+    );
     change.expected = VISIBLE_TO.none;
     for (const waiter of change.waiters ?? []) waiter();
     change.waiters = undefined;

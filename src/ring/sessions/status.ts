@@ -171,6 +171,7 @@ export class Status {
       lacksLua: store.scripts === undefined,
       comparesEntries: true,
       holdsRemovals: true,
+      bindsDatabases: true,
       users: this.users,
       mark: this.#parts.mark(),
       slow: this.#parts.slowMembers.votes,

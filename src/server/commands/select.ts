@@ -40,5 +40,5 @@ export function maySelect(host: CommandHost, session: ClientState, database: num
   const { permissions } = session;
   if (permissions === undefined) return true;
   const args = new ListedArguments(["select", String(database)].map(fromLatin1));
-  return permissions.check(row, args) === undefined;
+  return permissions.check(row, args, session.database) === undefined;
 }

@@ -6,6 +6,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { databaseOfChannel } from "../../engine/permissions/databases-of.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../ring/messages/audience.ts";
 import type { ExchangeScope, MessageLinks } from "../../ring/messages/message-links.ts";
 import { Glob } from "../../store/glob.ts";
@@ -54,6 +55,15 @@ type SubscriberFilter = (subscriber: Subscriber) => boolean;
 
 const filtered = (all: ReadonlySet<Subscriber>, only: SubscriberFilter | undefined) =>
   only === undefined ? all : new Set([...all].filter(only));
+
+const UNDERSCORE = 95;
+
+/** Returns the subscribers of a pattern that may receive the notifications of a database. */
+function hearing(all: ReadonlySet<Subscriber>, pattern: string, database: number) {
+  const mayHear = (subscriber: Subscriber) => subscriber.mayHear(pattern, database);
+  for (const subscriber of all) if (!mayHear(subscriber)) return filtered(all, mayHear);
+  return all;
+}
 
 export class Channels {
   readonly #parts: ChannelsParts;
@@ -227,12 +237,14 @@ export class Channels {
       );
     }
     if (kind !== "channel" || this.#all.pattern.size === 0) return count;
+    const database = channel[0] === UNDERSCORE ? databaseOfChannel(latin1(channel)) : undefined;
     for (const pattern of this.#all.pattern.values()) {
-      const { name, subscribers } = pattern;
+      const { name } = pattern;
       pattern.glob ??= new Glob(name);
-      if (pattern.glob.matches(channel)) {
-        count += this.#write("pattern", name, filtered(subscribers, only), channel, text);
-      }
+      if (!pattern.glob.matches(channel)) continue;
+      let subscribers = filtered(pattern.subscribers, only);
+      if (database !== undefined) subscribers = hearing(subscribers, latin1(name), database);
+      count += this.#write("pattern", name, subscribers, channel, text);
     }
     return count;
   }

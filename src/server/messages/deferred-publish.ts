@@ -79,7 +79,7 @@ export function publishDeferred(
   try {
     requireLogin(node, session, row);
     if (session.permissions !== undefined)
-      node.access.require(session, row, new ListedArguments(words));
+      node.access.require(session, row, new ListedArguments(words), session.database);
     errors = row.counters.failed;
     row.counters.calls.total++;
     statistics.hostCommands.total++;

@@ -12,6 +12,7 @@ import type { Tape } from "./tape.ts";
 /** The connection that a subscriber's messages are written to. */
 export interface SubscribedClient extends PushedClient {
   readonly protocol: 2 | 3;
+  readonly session?: { readonly permissions: Permissions | undefined };
   /** True if earlier pushes are queued, so that pushBytes() only adds to that queue. */
   readonly hasBacklog?: boolean;
   /**
@@ -69,16 +70,24 @@ export class Subscriber {
    * Drops the subscriptions that `permissions` do not allow, or all of them if it is undefined.
    * Returns true if it has dropped any.
    */
-  keepOnly(permissions: Pick<Permissions, "meets"> | undefined): boolean {
+  keepOnly(permissions: Pick<Permissions, "meetsForChannel"> | undefined): boolean {
     let hasDropped = false;
     for (const kind of SUBSCRIPTION_KINDS) {
       for (const name of this.names[kind]) {
-        if (permissions?.meets(subscriptionNeed(kind, name))) continue;
+        if (permissions?.meetsForChannel(subscriptionNeed(kind, name))) continue;
         this.#channels.unsubscribe(this, kind, name);
         hasDropped = true;
       }
     }
     return hasDropped;
+  }
+
+  /** Returns true if a pattern may bring this client the keyspace notifications of a database. */
+  mayHear(pattern: string, database: number): boolean {
+    const permissions = this.client.session?.permissions;
+    return (
+      !permissions?.isBound || permissions.meets(subscriptionNeed("pattern", pattern), database)
+    );
   }
 
   get isActive(): boolean {

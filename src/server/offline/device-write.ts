@@ -73,7 +73,7 @@ function requireReplayable({ host, session }: SessionCall, args: Arguments): Ser
       `ERR '${row.fullName}' cannot be part of an offline write, because ${reason}. Nothing was run`,
     );
   }
-  host.access.require(session, row, args);
+  host.access.require(session, row, args, session.database);
   return row;
 }
 

@@ -70,7 +70,7 @@ export class ShardSearch {
     session.numbered = undefined;
     const command = row.keyspace!;
     const isChecked = command.changesIndex === true && session.isRestricted;
-    const mayChange = isChecked ? session.permissions!.indexCheckOf(command, args) : undefined;
+    const mayChange = isChecked ? session.readableKeys!.indexCheckOf(command, args) : undefined;
     if (mayChange === undefined || mayChange([""])) return writeInOrder(this.#router, call);
     refuseDeletingDocuments(row, args);
     return source.definitionOf(latin1(words[1]!)).then(

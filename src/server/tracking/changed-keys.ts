@@ -12,9 +12,9 @@ import type { ChangePushes } from "../pushes/change-pushes.ts";
 /** The changes of a ring's databases are passed to the methods of ReportListener. */
 export interface ChangeListener extends ReportListener {
   /** `byCommand` is false if the key expired or was evicted. */
-  changed(key: string, byCommand: boolean): void;
-  /** Any key may have changed: a database was flushed, or changes may have been missed. */
-  allChanged(): void;
+  changed(key: string, byCommand: boolean, database: number): void;
+  /** Any key may have changed: `database` was flushed, or changes may have been missed. */
+  allChanged(database?: number): void;
 }
 
 export interface ChangedKeysHost {
@@ -65,8 +65,8 @@ export class ChangedKeys {
         }
         const { started, reports, changedHere, stop } = relay.observe({
           followed: databases.map(allKeysOf),
-          invalidateReads: (key) => listener.invalidateReads(key),
-          broadcast: (key, isDue) => listener.broadcast(key, isDue),
+          invalidateReads: (key, database) => listener.invalidateReads(key, database),
+          broadcast: (key, isDue, database) => listener.broadcast(key, isDue, database),
           missed: () => listener.allChanged(),
         });
         this.#stops.push(stop);
@@ -118,8 +118,8 @@ export class ChangedKeys {
     for (let at = 0; at < frames.length; at += frameLength(frames, at)) {
       const { type, database } = frameHead(frames, at);
       if (!isChange(frames, at) || !databases.includes(database)) continue;
-      if (type === FRAME.floor) this.#listener.allChanged();
-      else this.#listener.changed(keyTextOf(frames, at), !isAutomatic(frames, at));
+      if (type === FRAME.floor) this.#listener.allChanged(database);
+      else this.#listener.changed(keyTextOf(frames, at), !isAutomatic(frames, at), database);
     }
   }
 }

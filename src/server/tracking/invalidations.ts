@@ -187,9 +187,10 @@ export class Invalidations {
     if (this.#isFlush) writeMessage(to, undefined);
     const { permissions } = this.#client.session;
     for (const [prefix, queued] of this.#keys) {
-      // A client must not learn the names of keys that it cannot read.
+      // A client must not learn the names of keys that it cannot read. Tracking checks the database.
       const keys = [...queued].filter(
-        (name) => permissions?.meets({ kind: "read", name }) !== false,
+        (name) =>
+          permissions?.selectors.some((one) => one.covers({ kind: "read", name })) !== false,
       );
       if (prefix === undefined) for (const key of keys) writeMessage(to, [key]);
       else if (keys.length !== 0) writeMessage(to, keys);

@@ -299,6 +299,13 @@ export class Tracker implements ScriptReads, KeyTracker {
     return this.#host.keyspaces.of(this.#client.session.database).fetchChanges !== undefined;
   }
 
+  maySee(key: string | undefined, database: number): boolean {
+    const { permissions } = this.#client.session;
+    if (!permissions?.isBound) return true;
+    if (key === undefined) return permissions.selectorsIn(database).length !== 0;
+    return permissions.meets({ kind: "read", name: key }, database);
+  }
+
   mayHaveCached(key: string): boolean {
     return this.keys.has(key) || this.#hasPrefixOf(key);
   }

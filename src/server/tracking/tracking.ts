@@ -1,5 +1,5 @@
 // Client-side caching: the table of the keys and prefixes that this node's clients have cached. As
-// in Redis, a key name stands for that key in every database.
+// in Redis, a key name stands for that key in every database that the client may use.
 
 import type { Settings } from "../../base/settings/settings.ts";
 import type { ReplicaReports } from "../../ring/changes/replica-reports.ts";
@@ -38,6 +38,8 @@ interface Tracker {
   /** The estimated memory of `prefixes`. */
   prefixBytes: number;
   readonly pending: Invalidations;
+  /** Returns true if the client may learn of a change of a key, or of a flush, in a database. */
+  maySee(key: string | undefined, database: number): boolean;
 }
 
 export class Tracking implements ChangeListener {
@@ -141,33 +143,41 @@ export class Tracking implements ChangeListener {
     if (this.#trackers.size === 0 && ++this.#idleTicks > LINGER_TICKS) this.#stop();
   }
 
-  changed(key: string, byCommand: boolean): void {
+  changed(key: string, byCommand: boolean, database: number): void {
     const silent = byCommand && this.#writer?.options.noLoop === true ? this.#writer : undefined;
-    this.#invalidate(key, silent);
-    if (this.#prefixes.size !== 0) this.#broadcast(key, (tracker) => tracker !== silent);
+    this.#invalidate(key, database, silent);
+    if (this.#prefixes.size !== 0) this.#broadcast(key, (tracker) => tracker !== silent, database);
   }
 
-  allChanged(): void {
-    this.invalidateReads(undefined);
-    this.#broadcast(undefined, () => true);
+  allChanged(database?: number): void {
+    this.invalidateReads(undefined, database);
+    this.#broadcast(undefined, () => true, database);
   }
 
-  invalidateReads(key: string | undefined): void {
+  invalidateReads(key: string | undefined, database?: number): void {
     if (key !== undefined) {
-      this.#invalidate(key);
+      this.#invalidate(key, database);
       return;
     }
-    for (const tracker of this.#trackers) {
-      tracker.keys.clear();
+    const all = [...this.#trackers];
+    const concerned = all.filter((one) => database === undefined || one.maySee(key, database));
+    for (const tracker of concerned) {
+      if (concerned.length === all.length) tracker.keys.clear();
+      else for (const name of tracker.keys) this.#forget(tracker, name);
       if (tracker.options.mode !== "bcast") tracker.pending.addAll();
     }
+    if (concerned.length !== all.length) return;
     this.#keys.clear();
     this.#items = 0;
     this.bytes = 0;
   }
 
-  broadcast(key: string | undefined, isDue: (needed: Visibility) => boolean): void {
-    this.#broadcast(key, ({ needed }) => isDue(needed));
+  broadcast(
+    key: string | undefined,
+    isDue: (needed: Visibility) => boolean,
+    database: number,
+  ): void {
+    this.#broadcast(key, ({ needed }) => isDue(needed), database);
   }
 
   /** Invalidates a key for a client that has written it, if its replicas have not reported it. */
@@ -177,11 +187,16 @@ export class Tracking implements ChangeListener {
   }
 
   /** Notifies the chosen BCAST clients of a change of a key, or of all keys. */
-  #broadcast(key: string | undefined, isChosen: (tracker: Tracker) => boolean): void {
+  #broadcast(
+    key: string | undefined,
+    isChosen: (tracker: Tracker) => boolean,
+    database?: number,
+  ): void {
     for (const [prefix, trackers] of this.#prefixes) {
       if (key?.startsWith(prefix) === false) continue;
       for (const tracker of trackers) {
         if (!isChosen(tracker)) continue;
+        if (database !== undefined && !tracker.maySee(key, database)) continue;
         if (key === undefined) tracker.pending.addAll();
         else tracker.pending.add(key, prefix);
       }
@@ -194,10 +209,11 @@ export class Tracking implements ChangeListener {
   }
 
   /** Removes a key from the table, and notifies the clients that have read it. */
-  #invalidate(key: string, silent?: Tracker): void {
+  #invalidate(key: string, database?: number, silent?: Tracker): void {
     const trackers = this.#keys.get(key);
     if (trackers === undefined) return;
     for (const tracker of trackers) {
+      if (database !== undefined && !tracker.maySee(key, database)) continue;
       this.#forget(tracker, key);
       if (tracker !== silent) tracker.pending.add(key);
     }

@@ -1,6 +1,6 @@
 // Records denied commands and failed logins, for ACL LOG and INFO.
 
-export type DenialReason = "auth" | "command" | "key" | "channel";
+export type DenialReason = "auth" | "command" | "key" | "channel" | "database";
 
 export interface DeniedAccess {
   readonly reason: DenialReason;
@@ -28,7 +28,13 @@ const MAX_NAME_BYTES = 1024;
 export class AclLog {
   /** Newest first. */
   readonly entries: AclLogEntry[] = [];
-  readonly totals: Record<DenialReason, number> = { auth: 0, command: 0, key: 0, channel: 0 };
+  readonly totals: Record<DenialReason, number> = {
+    auth: 0,
+    command: 0,
+    key: 0,
+    channel: 0,
+    database: 0,
+  };
   #nextId = 0;
 
   add(denied: DeniedAccess, now: number, maxEntries: number): void {

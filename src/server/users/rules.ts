@@ -6,9 +6,15 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { CommandTable } from "../../engine/command-table.ts";
 import { CATEGORIES } from "../../engine/permissions/categories.ts";
-import { type SelectorRules, UserSelector } from "../../engine/permissions/user-permissions.ts";
+import { withImpliedDenials } from "../../engine/permissions/implied-denials.ts";
+import {
+  type SelectorRules,
+  UserPermissions,
+  UserSelector,
+} from "../../engine/permissions/user-permissions.ts";
 import { ListedArguments } from "../../store/arguments.ts";
 import { isAbsent } from "./absent-commands.ts";
+import { fromStored, type StoredSelector, toStored } from "./stored-selectors.ts";
 
 /** A user as plain data. Names and patterns have one character per byte. */
 export interface UserRules {
@@ -19,8 +25,16 @@ export interface UserRules {
   /** Accepted for compatibility, and only reported: RESTORE always checks its payload. */
   readonly sanitize: "sanitize-payload" | "skip-sanitize-payload";
   /** The user's own rules, followed by its selectors. */
-  readonly selectors: readonly SelectorRules[];
+  readonly selectors: readonly StoredSelector[];
 }
+
+export const selectorsOf = (user: UserRules): SelectorRules[] => user.selectors.map(fromStored);
+
+export const permissionsOf = (user: UserRules): UserPermissions =>
+  new UserPermissions(user.name, selectorsOf(user).map(withImpliedDenials));
+
+/** Returns true if one of the user's selectors is bound to databases. */
+export const isBound = (user: UserRules): boolean => user.selectors.some((one) => one.bound);
 
 export interface RuleContext {
   readonly table: Pick<CommandTable, "get">;
@@ -88,7 +102,7 @@ function joinSelectors(words: readonly string[]): string[] {
 }
 
 function withRule(user: UserRules, rule: string, context: RuleContext): UserRules {
-  const [own, ...others] = user.selectors as [SelectorRules, ...SelectorRules[]];
+  const [own, ...others] = user.selectors as [StoredSelector, ...StoredSelector[]];
   const word = rule.toLowerCase();
   switch (word) {
     case "":
@@ -110,7 +124,8 @@ function withRule(user: UserRules, rule: string, context: RuleContext): UserRule
   }
   if (/^[<>#!]/.test(rule)) return { ...user, passwords: withPassword(user, rule) };
   if (!rule.startsWith("(")) {
-    return { ...user, selectors: [withSelectorRule(own, rule, context), ...others] };
+    const changed = withSelectorRule(fromStored(own), rule, context);
+    return { ...user, selectors: [toStored(changed), ...others] };
   }
   const inner = rule.slice(1, -1).split(" ");
   if (inner.length > MAX_RULES)
@@ -119,7 +134,7 @@ function withRule(user: UserRules, rule: string, context: RuleContext): UserRule
     (before, one) => (one === "" ? before : withSelectorRule(before, one, context)),
     newSelector(context),
   );
-  return { ...user, selectors: [...user.selectors, added] };
+  return { ...user, selectors: [...user.selectors, toStored(added)] };
 }
 
 function withPassword({ passwords }: UserRules, rule: string): string[] {
@@ -156,11 +171,11 @@ function withSelectorRule(rules: SelectorRules, rule: string, context: RuleConte
     case "-@all":
       return { ...rules, commands: ["-@all"] };
     case "alldbs":
-      return rules;
+      return { commands: rules.commands, keys: rules.keys, channels: rules.channels };
+    case "resetdbs":
+      return { ...rules, databases: [] };
   }
-  if (/^(db=|resetdbs$)/i.test(rule)) {
-    throw new RuleError("Rules for databases are not supported: use key patterns, or +select|0");
-  }
+  if (/^db=/i.test(rule)) return { ...rules, databases: parseDatabases(rule.slice("db=".length)) };
   if (/[\s\0]/.test(rule.replaceAll("\xa0", ""))) throw new RuleError("Syntax error");
   if (/^[+-]/.test(rule)) return withCommand(rules, rule.toLowerCase(), context);
   if (rule.startsWith("&")) {
@@ -176,6 +191,22 @@ function withSelectorRule(rules: SelectorRules, rule: string, context: RuleConte
   const both = `${keys.get(pattern) ?? ""}${letters.toUpperCase()}`;
   keys.set(pattern, both.includes("R") ? (both.includes("W") ? "RW" : "R") : "W");
   return { ...rules, keys: keys.get("*") === "RW" ? [["*", "RW"]] : [...keys] };
+}
+
+/** As in Valkey, a rule can name a database that the node does not have. */
+const MAX_DATABASE = 2 ** 31 - 1;
+
+function parseDatabases(list: string): number[] {
+  const databases = list.split(",", MAX_RULES + 1).map((text) => {
+    if (!/^ *[+-]?\d+$/.test(text)) throw new RuleError("Syntax error");
+    const database = Number(text);
+    if (database >= 0 && database <= MAX_DATABASE) return Math.abs(database);
+    throw new RuleError("The provided database ID is out of range");
+  });
+  if (databases.length > MAX_RULES) {
+    throw new RuleError(`A rule can name at most ${MAX_RULES} databases`);
+  }
+  return [...new Set(databases)].sort((a, b) => a - b);
 }
 
 const afterAll = (kind: string, plural: string): RuleError =>
@@ -234,6 +265,12 @@ export const describeSelector = ({ commands, keys, channels }: SelectorRules) =>
   channels: channels.map((name) => `&${name}`).join(" "),
 });
 
+/** Returns the rule for the databases of a selector. */
+export function describeDatabases({ databases }: SelectorRules): string {
+  if (databases === undefined) return "alldbs";
+  return databases.length === 0 ? "resetdbs" : `db=${databases}`;
+}
+
 export const flagsOf = ({ isOn, passwords, sanitize }: UserRules): string[] => [
   isOn ? "on" : "off",
   ...(passwords === "any" ? ["nopass"] : []),
@@ -242,10 +279,12 @@ export const flagsOf = ({ isOn, passwords, sanitize }: UserRules): string[] => [
 
 /** Returns the line of a user in ACL LIST and in an ACL file. */
 export function lineOf(user: UserRules): string {
-  const [own, ...others] = user.selectors.map((selector) => {
+  const [own, ...others] = selectorsOf(user).map((selector) => {
     const { commands, keys, channels } = describeSelector(selector);
     const reset = channels === "&*" ? "" : "resetchannels";
-    return [keys, reset, channels, commands].filter((part) => part !== "").join(" ");
+    // Without "alldbs", Redis and release 0.9.0 can read the line.
+    const databases = selector.databases === undefined ? "" : describeDatabases(selector);
+    return [keys, reset, channels, databases, commands].filter((part) => part !== "").join(" ");
   });
   const hashes = user.passwords === "any" ? [] : user.passwords.map((hash) => `#${hash}`);
   const selectors = others.map((selector) => `(${selector})`);

@@ -22,7 +22,7 @@ export function changeStrictIndex(
   row: CommandRow,
   args: Arguments,
 ): LaterReply {
-  const mayChange = session.permissions!.indexCheckOf(row.keyspace!, args);
+  const mayChange = session.readableKeys!.indexCheckOf(row.keyspace!, args);
   if (mayChange([""])) return strict.run(session, row, args);
   refuseDeletingDocuments(row, args);
   session.hasStrictWrite = true;

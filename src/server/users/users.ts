@@ -8,9 +8,7 @@ import { RingletError } from "../../base/errors.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
-import { UserFastRules } from "../../engine/permissions/fast-rules.ts";
-import { withImpliedDenials } from "../../engine/permissions/implied-denials.ts";
-import { UserPermissions } from "../../engine/permissions/user-permissions.ts";
+import { fastRulesByDatabase } from "../../engine/permissions/fast-rules.ts";
 import type { StoredVote, VotedRecord } from "../../ring/replicated-metadata/voted-record.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import { DEFAULT_USER, type User } from "../client-state.ts";
@@ -24,7 +22,15 @@ import {
   type StartRecord,
   type UsersFile,
 } from "./configured-users.ts";
-import { hashOf, lineOf, type RuleContext, ruleContextOf, type UserRules } from "./rules.ts";
+import {
+  hashOf,
+  isBound,
+  lineOf,
+  permissionsOf,
+  type RuleContext,
+  ruleContextOf,
+  type UserRules,
+} from "./rules.ts";
 import type { UserDirectory } from "./user-directory.ts";
 import { type UserTable, withUser } from "./user-table.ts";
 
@@ -228,13 +234,14 @@ export class Users implements UserDirectory {
     return this.#compiled.get(rules);
   }
 
-  #compile({ name, isOn, passwords, selectors }: UserRules): User {
-    const all = new UserPermissions(name, selectors.map(withImpliedDenials));
+  #compile(rules: UserRules): User {
+    const { name, isOn, passwords } = rules;
+    const all = permissionsOf(rules);
     const isFree = all.selectors.some((selector) => selector.hasEverything);
     return {
       name,
       permissions: isFree ? undefined : all,
-      fastRules: isFree ? undefined : new UserFastRules(all, this.#host.table),
+      fastRulesIn: isFree ? undefined : fastRulesByDatabase(all, this.#host.table),
       needsNoPassword: isOn && passwords === "any",
       accepts: (password) => {
         if (!isOn || passwords === "any") return isOn;
@@ -300,7 +307,15 @@ export class Users implements UserDirectory {
     const { backend, ring, store } = this.#host;
     if (backend !== undefined) throw refused("a node in proxy mode cannot enforce ACL rules");
     if (this.veto !== undefined) throw refused(`this node ${this.veto}`);
-    const checked = (table: UserTable | undefined) => checkSize(edit(table ?? this.#own));
+    const checked = (table: UserTable | undefined) => {
+      const edited = checkSize(edit(table ?? this.#own));
+      if (ring?.ring.bindsDatabases === "no" && bindsFurtherUser(edited, table)) {
+        throw refused(
+          "a member runs release 0.9.0, which cannot bind users to databases (db=). Upgrade all members first",
+        );
+      }
+      return edited;
+    };
     if (this.#record === undefined) {
       this.#own = checked(this.#own);
       this.#saveStart();
@@ -502,6 +517,11 @@ async function writeJson(persistence: Persistence, key: Uint8Array, json: object
 
 const fits = ({ users, file }: UserTable): boolean =>
   JSON.stringify({ users, file }).length <= MAX_TABLE_BYTES;
+
+function bindsFurtherUser(edited: UserTable, before: UserTable | undefined): boolean {
+  const known = new Set(before?.users.filter(isBound).map(({ name }) => name));
+  return edited.users.some((user) => isBound(user) && !known.has(user.name));
+}
 
 function checkSize(table: UserTable): UserTable {
   if (fits(table)) return table;

@@ -29,7 +29,7 @@ import {
 import type { CrossDatabaseGuard } from "../../engine/cross-database-guard.ts";
 import { encodeRequest } from "../../engine/kernel-driver.ts";
 import { withEarlierCategories } from "../../engine/permissions/categories.ts";
-import { ScriptPermissions } from "../../engine/permissions/script-permissions.ts";
+import { isBoundText, ScriptPermissions } from "../../engine/permissions/script-permissions.ts";
 import { REDIS_VERSION } from "../../engine/versions.ts";
 import {
   FUNCTION_ACTIONS,
@@ -102,6 +102,8 @@ class Supervisor implements LogSupervisor {
   recorder: ScriptRecorder | undefined;
   /** Makes Lua pass on the writes that it has buffered. */
   flushWrites = (): void => {};
+  /** Returns true if every member is known to support permissions that are bound to databases. */
+  allBindDatabases = (): boolean => false;
 
   constructor(store: EmbeddedStore) {
     this.#store = store;
@@ -441,7 +443,11 @@ class LogCommands implements ScriptHost {
     try {
       const { logVersion } = this.#store;
       const checked = logVersion < LOG_VERSION.bloomCategories ? withEarlierCategories(row) : row;
-      this.#permissions.require(permissionsOf(client), checked, args);
+      const permissions = permissionsOf(client);
+      // The outcome must come from the log if a member of 0.9.0, which would refuse the command,
+      // could run the script again.
+      if (isBoundText(permissions) && !supervisor.allBindDatabases()) supervisor.unrepeatable();
+      this.#permissions.require(permissions, checked, args, database);
       // The search engine refuses its newer commands itself, with the error of earlier releases.
       if (facts.group !== "search" || logVersion < LOG_VERSION.jsonAndSearch) {
         requireLogVersion({ fullName, facts }, logVersion);

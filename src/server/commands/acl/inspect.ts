@@ -2,15 +2,19 @@
 
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import { fitsArity } from "../../../engine/command-table.ts";
-import { withImpliedDenials } from "../../../engine/permissions/implied-denials.ts";
-import {
-  type SelectorRules,
-  UserPermissions,
-} from "../../../engine/permissions/user-permissions.ts";
+import type { SelectorRules } from "../../../engine/permissions/user-permissions.ts";
 import { ListedArguments } from "../../../store/arguments.ts";
 import { CommandError, wrongArity } from "../../../store/command.ts";
 import { subcommand } from "../../session-command.ts";
-import { describeSelector, flagsOf, lineOf } from "../../users/rules.ts";
+import {
+  describeDatabases,
+  describeSelector,
+  flagsOf,
+  isBound,
+  lineOf,
+  permissionsOf,
+  selectorsOf,
+} from "../../users/rules.ts";
 import { usersOf } from "../../users/users.ts";
 import { ACL_ADMIN } from "./family.ts";
 
@@ -64,11 +68,16 @@ export const getuser = subcommand(
       reply.null();
       return;
     }
+    // Clients of Redis read the fields by position, so only a bound user has Valkey's further field.
+    const extraFields = Number(isBound(user));
     const writeRules = (rules: SelectorRules) => {
       for (const text of Object.entries(describeSelector(rules)).flat()) reply.latin1(text);
+      if (extraFields === 0) return;
+      reply.bulk("databases");
+      reply.bulk(describeDatabases(rules) === "resetdbs" ? "" : describeDatabases(rules));
     };
-    const [own, ...selectors] = user.selectors;
-    reply.map(6);
+    const [own, ...selectors] = selectorsOf(user);
+    reply.map(6 + extraFields);
     reply.bulk("flags");
     writeTexts(reply, flagsOf(user), "set");
     reply.bulk("passwords");
@@ -77,7 +86,7 @@ export const getuser = subcommand(
     reply.bulk("selectors");
     reply.array(selectors.length);
     for (const selector of selectors) {
-      reply.map(3);
+      reply.map(3 + extraFields);
       writeRules(selector);
     }
   },
@@ -96,14 +105,15 @@ export const dryrun = subcommand(
     since: "7.0.0",
     summary: "Reports whether a user may run a command, without running it.",
   },
-  ({ host, args, reply }) => {
+  ({ host, session, args, reply }) => {
     const user = usersOf(host).rulesOf(args.text(2));
     if (user === undefined) throw new CommandError(`ERR User '${args.text(2)}' not found`);
     const row = host.table.findFrom(args, START);
     if (row === undefined) throw new CommandError(`ERR Command '${args.text(START)}' not found`);
     if (!fitsArity(row.facts, args.length - START)) throw wrongArity(row.fullName);
-    const permissions = new UserPermissions(user.name, user.selectors.map(withImpliedDenials));
-    const denial = permissions.check(row, new ListedArguments(args.copy().slice(START)), true);
+    const permissions = permissionsOf(user);
+    const command = new ListedArguments(args.copy().slice(START));
+    const denial = permissions.check(row, command, session.database, true);
     if (denial === undefined) reply.ok();
     else reply.latin1(permissions.explain(denial));
   },

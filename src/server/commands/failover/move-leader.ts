@@ -29,7 +29,7 @@ export function requireFailoverRight({ host, session }: SessionCall): void {
   if (session.disabled?.has(row)) {
     throw new CommandError("ERR FAILOVER is disabled on this node; nothing was changed");
   }
-  host.access.require(session, row, new ListedArguments([FAILOVER]));
+  host.access.require(session, row, new ListedArguments([FAILOVER]), session.database);
 }
 
 /** Returns the group whose leader is the master. Throws CommandError if there is none to move. */

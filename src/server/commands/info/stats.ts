@@ -77,6 +77,7 @@ export const stats: Section = {
       ["acl_access_denied_cmd", access.denials.totals.command],
       ["acl_access_denied_key", access.denials.totals.key],
       ["acl_access_denied_channel", access.denials.totals.channel],
+      ["acl_access_denied_db", access.denials.totals.database],
     ];
   },
 };

@@ -1,6 +1,7 @@
 // PUBSUB: reports active channels and subscriber counts.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
+import { databaseOfChannel } from "../../../engine/permissions/databases-of.ts";
 import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import { Glob } from "../../../store/glob.ts";
 import {
@@ -62,11 +63,19 @@ type Facts = Pick<SessionCommand, "name" | "syntax" | "since" | "summary">;
 const countsFor = ({ host, session }: SessionCall, kind: SubscriptionKind) =>
   host.channels.counts(kind, host.clustering.shares.scopeOf(session));
 
+/** The channel of a keyspace notification contains a key, so it belongs to the key's database. */
+function isVisible({ permissions }: SessionCall["session"], channel: string): boolean {
+  const database = permissions && databaseOfChannel(channel);
+  return database === undefined || permissions!.selectorsIn(database).length !== 0;
+}
+
 function namesOf(kind: SubscriptionKind, facts: Omit<Facts, "syntax">): SessionCommand {
   const complexity = "O(N) where N is the number of channels.";
   return subcommand(FAMILY, { ...facts, arity: -2, syntax: "[pattern]", complexity }, (call) => {
     const { args, reply } = call;
-    const names = [...countsFor(call, kind).keys()].map(fromLatin1);
+    const names = [...countsFor(call, kind).keys()]
+      .filter((name) => isVisible(call.session, name))
+      .map(fromLatin1);
     const pattern = args.length > 2 ? new Glob(args.bytes(2)) : undefined;
     const found = pattern === undefined ? names : names.filter((name) => pattern.matches(name));
     reply.array(found.length);
@@ -84,7 +93,8 @@ function countsOf(kind: SubscriptionKind, facts: Facts): SessionCommand {
       reply.array((args.length - 2) * 2);
       for (let i = 2; i < args.length; i++) {
         reply.bulk(args.view(i));
-        reply.integer(host.channels.count(kind, args.text(i), scope));
+        const name = args.text(i);
+        reply.integer(isVisible(session, name) ? host.channels.count(kind, name, scope) : 0);
       }
     },
   );

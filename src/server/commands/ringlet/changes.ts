@@ -84,7 +84,13 @@ async function beginWhenCovered(
     cover.release();
     return () => {};
   }
-  return (reply) => reply.bulk(begin({ host, session }, request, cover));
+  return (reply) => {
+    // The client's user may have changed in the meantime.
+    if (session.mayContinue("ringlet|changes"))
+      return reply.bulk(begin({ host, session }, request, cover));
+    cover.release();
+    reply.error("NOPERM the permissions have changed; the change stream was not started");
+  };
 }
 
 /** Throws CommandError if this connection or this node cannot stream changes. */

@@ -10,6 +10,7 @@
 
 import { RingletError } from "../../../base/errors.ts";
 import { readInteger } from "../../../commands/parse.ts";
+import { EVERY_DATABASE } from "../../../engine/permissions/databases-of.ts";
 import { GroupDefinition } from "../../../group/definition.ts";
 import { GroupError } from "../../../group/error.ts";
 import type { Followed } from "../../../group/observers/observer.ts";
@@ -76,7 +77,7 @@ function follow({ host, session, args }: SessionCall, key: string): void {
   const number = countAt(args, 4);
   const wanted = { name: textAt(args, 3), kind: textAt(args, 5), type: textAt(args, 6) };
   // A group stores collections permanently, so a read-only client may not create one.
-  const mayMake = session.permissions?.meets({ kind: "write", name: key }) ?? true;
+  const mayMake = session.permissions?.meets({ kind: "write", name: key }, EVERY_DATABASE) ?? true;
   const from = length === 7 ? undefined : followedAt(args, 7);
   const group = hasGroup ? groupAt(args, args.length - 1) : undefined;
   if (group !== undefined && !mayMake && host.groups.definitionOf(group.name) === undefined) {

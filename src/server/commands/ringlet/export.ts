@@ -2,6 +2,7 @@
 // sends it in parts. It needs the permissions that reading all keys in pages does.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
+import { EVERY_DATABASE } from "../../../engine/permissions/databases-of.ts";
 import { CommandError, syntaxError } from "../../../store/command.ts";
 import { READS_ALL } from "../../../store/needs.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
@@ -49,7 +50,7 @@ export const exportFile: SessionCommand = subcommand(
 );
 
 function requireReader(call: SessionCall, skipsFunctions: boolean): void {
-  if (call.session.permissions?.meets(READS_ALL) === false) {
+  if (call.session.permissions?.meets(READS_ALL, EVERY_DATABASE) === false) {
     throw new CommandError("NOPERM this command needs read access to all keys");
   }
   requireSamePermission(call, "scan", fromLatin1("0"));

@@ -8,6 +8,7 @@ import { encodeOperation, ITEM_COMMANDS } from "../../../commands/memcached/item
 import { readInteger } from "../../../commands/parse.ts";
 import { isError } from "../../../engine/encoded-replies.ts";
 import { laterBytes } from "../../../engine/kernel-driver.ts";
+import { EVERY_DATABASE } from "../../../engine/permissions/databases-of.ts";
 import { REQUEST_KIND, type RingPort } from "../../../ring/ring-api.ts";
 import { CommandError, wrongArity } from "../../../store/command.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
@@ -89,7 +90,7 @@ export const countFlags: SessionCommand = subcommand(
   },
   (call) => {
     requireOwnData(call);
-    if (call.session.permissions?.meets(READS_ALL) === false) {
+    if (call.session.permissions?.meets(READS_ALL, EVERY_DATABASE) === false) {
       throw new CommandError("NOPERM this command needs read access to all keys");
     }
     return countEverywhere(call.host).then((count) => (reply) => reply.integer(count));

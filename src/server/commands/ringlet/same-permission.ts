@@ -12,7 +12,7 @@ export function mayRun({ host, session }: SessionCall, name: string, ...rest: Ui
   if (row === undefined) return true;
   if (session.disabled?.has(row)) return false;
   const args = new ListedArguments([...name.split("|").map(fromLatin1), ...rest]);
-  return session.permissions?.check(row, args) === undefined;
+  return session.permissions?.check(row, args, session.database) === undefined;
 }
 
 /** Throws CommandError unless the client may run a command. */

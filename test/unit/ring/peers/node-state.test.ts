@@ -27,6 +27,7 @@ const STATE: NodeState = {
   lacksLua: true,
   comparesEntries: true,
   holdsRemovals: true,
+  bindsDatabases: true,
 };
 
 const asSent = (state: Record<string, unknown>): unknown => JSON.parse(JSON.stringify(state));
