@@ -27,11 +27,11 @@ function wordsOf(syntax: string): string[] {
 }
 
 /** Returns the calls with one forbidden name each, and the calls of commands without names. */
-function callsOf({ served }: Node) {
+function callsOf({ served }: Node, withAdmin = false) {
   const [forbidden, others]: string[][][] = [[], []];
   for (const { fullName, facts, subcommands } of served.dispatcher.table.allRows()) {
     // As in Redis, administrative commands are granted by the command rules alone.
-    if (facts.flags.includes("admin") || subcommands !== undefined) continue;
+    if ((facts.flags.includes("admin") && !withAdmin) || subcommands !== undefined) continue;
     const name = fullName.replace("|", " ");
     const words = wordsOf(facts.syntax ?? "");
     // A later STOREDIST or KEYS would replace the forbidden key.
@@ -155,6 +155,24 @@ describe.each(MODE_NAMES)("on %s", (mode) => {
       expect(replies, words.join(" ")).not.toContain(SECRET);
     }
     expect(await overTcp(node, "control", encode(searches))).toContain(SECRET);
+    expect(await state()).toEqual(before);
+
+    // A user with every key and command, but not in the database in which connections start.
+    await admin("ACL SETUSER tenant on >pw ~* &* +@all db=1");
+    const onKeys = forbidden.filter(([name]) => !/publish|subscribe/.test(name!));
+    for (const [door, run] of Object.entries(DOORS)) {
+      if (door === "pipelines with allowed commands" || door === "inline commands") continue;
+      const calls = onKeys.filter(([name]) => door !== "HTTP" || !/watch|ringlet/.test(name!));
+      const lines = await run(node, "tenant", calls);
+      const isRefused = (line: string) =>
+        line === "-NOPERM No permissions to access database" || NEVER_RUN[door]?.test(line);
+      const allowed = calls.filter((_, at) => !isRefused(lines[at]!));
+      expect(allowed, door).toEqual([]);
+    }
+    for (const words of [...callsOf(node, true).others, ...searches]) {
+      const replies = await overTcp(node, "tenant", encode([words, ["SELECT", "1"], words]));
+      expect(replies, words.join(" ")).not.toContain(SECRET);
+    }
     expect(await state()).toEqual(before);
   });
 });
