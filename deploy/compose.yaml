@@ -2,7 +2,7 @@
 # working member, or to the members' ports 8102, 8103 and 8104.
 # Set RINGLET_REQUIREPASS and RINGLET_CLUSTER_SECRET in the environment or in deploy/.env, then run:
 #   docker compose --file deploy/compose.yaml up --build --wait
-# See docs/operations/deployment.md.
+# See docs/operations/deployment.md. compose.web.yaml adds a port for HTTP and WebSocket clients.
 #
 # A new cluster is strict: linearizable, and replicated with Raft. An existing cluster keeps its mode.
 name: ringlet

@@ -2,6 +2,9 @@
 # "ringlet" with the keys "password" and "cluster". Clients connect to ringlet-balancer:8100.
 # See docs/operations/deployment.md#kubernetes. deploy/helm/ringlet is a Helm chart.
 #
+# For HTTP and WebSocket clients at ringlet-balancer:8180, uncomment the lines that are marked "web".
+# See docs/cluster/one-url.md#http-and-websockets.
+#
 # A new cluster is strict: linearizable, and replicated with Raft. An existing cluster keeps its mode.
 
 # Gives each pod a stable DNS name, such as ringlet-0.ringlet-peers.
@@ -32,7 +35,11 @@ metadata: { name: ringlet-0 }
 spec:
   publishNotReadyAddresses: true
   selector: { statefulset.kubernetes.io/pod-name: ringlet-0 }
-  ports: [{ name: peers, port: 8101 }, { name: redis, port: 8102 }, { name: stats, port: 22222 }]
+  ports:
+    - { name: peers, port: 8101 }
+    - { name: redis, port: 8102 }
+    - { name: stats, port: 22222 }
+    #web - { name: web, port: 8104 }
 ---
 apiVersion: v1
 kind: Service
@@ -40,7 +47,11 @@ metadata: { name: ringlet-1 }
 spec:
   publishNotReadyAddresses: true
   selector: { statefulset.kubernetes.io/pod-name: ringlet-1 }
-  ports: [{ name: peers, port: 8101 }, { name: redis, port: 8102 }, { name: stats, port: 22222 }]
+  ports:
+    - { name: peers, port: 8101 }
+    - { name: redis, port: 8102 }
+    - { name: stats, port: 22222 }
+    #web - { name: web, port: 8104 }
 ---
 apiVersion: v1
 kind: Service
@@ -48,7 +59,11 @@ metadata: { name: ringlet-2 }
 spec:
   publishNotReadyAddresses: true
   selector: { statefulset.kubernetes.io/pod-name: ringlet-2 }
-  ports: [{ name: peers, port: 8101 }, { name: redis, port: 8102 }, { name: stats, port: 22222 }]
+  ports:
+    - { name: peers, port: 8101 }
+    - { name: redis, port: 8102 }
+    - { name: stats, port: 22222 }
+    #web - { name: web, port: 8104 }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -112,6 +127,7 @@ spec:
             # The name that Cluster and Sentinel clients get. It resolves in every namespace.
             - name: RINGLET_ADVERTISE
               value: $(POD_NAME).ringlet-peers.$(POD_NAMESPACE).svc
+            #web - { name: RINGLET_WEB_LISTEN, value: "0.0.0.0:8104" }
             # Uncomment for Sentinel clients. It opens port 28102 at the names of the pods.
             # - { name: RINGLET_ANSWER_AS, value: sentinel }
             # Uncomment for Redis Cluster clients. Plain clients then need RINGLET_MEMBERS.
@@ -166,7 +182,9 @@ kind: Service
 metadata: { name: ringlet-balancer }
 spec:
   selector: { app: ringlet-balancer }
-  ports: [{ name: redis, port: 8100 }]
+  ports:
+    - { name: redis, port: 8100 }
+    #web - { name: web, port: 8180 }
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -200,7 +218,10 @@ spec:
             - { name: MEMBER1, value: "ringlet-0.$(DOMAIN)" }
             - { name: MEMBER2, value: "ringlet-1.$(DOMAIN)" }
             - { name: MEMBER3, value: "ringlet-2.$(DOMAIN)" }
-          ports: [{ name: redis, containerPort: 8100 }]
+            #web - { name: WEB_BIND, value: ":8180" }
+          ports:
+            - { name: redis, containerPort: 8100 }
+            #web - { name: web, containerPort: 8180 }
           # The pod is ready once it has reached a member, and stays ready without a leader.
           startupProbe:
             { httpGet: { path: /member, port: 8404 }, periodSeconds: 1, failureThreshold: 3600 }
@@ -273,6 +294,15 @@ data:
       server member1 "${MEMBER1}:8102" check port 22222
       server member2 "${MEMBER2}:8102" check port 22222
       server member3 "${MEMBER3}:8102" check port 22222
+    .if strneq("x${WEB_BIND}",x)
+    listen web
+      bind "${WEB_BIND}"
+      balance roundrobin
+      default-server on-marked-down shutdown-sessions
+      server member1 "${MEMBER1}:8104" track ringlet/member1
+      server member2 "${MEMBER2}:8104" track ringlet/member2
+      server member3 "${MEMBER3}:8104" track ringlet/member3
+    .endif
     listen probes
       bind :8404
       mode http

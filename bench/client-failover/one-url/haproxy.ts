@@ -7,6 +7,7 @@ export interface MemberAddress {
   readonly host?: string;
   readonly port: number;
   readonly statsPort: number;
+  readonly webPort?: number;
 }
 
 export interface Addresses {
@@ -33,10 +34,11 @@ export function haproxyConfig(root: string, { port, members, dnsPort }: Addresse
   };
   replace("bind :8100", `bind 127.0.0.1:${port}`);
   if (dnsPort !== undefined) replace("parse-resolv-conf", `nameserver local 127.0.0.1:${dnsPort}`);
-  for (const [i, { host = "127.0.0.1", port, statsPort }] of members.entries()) {
+  for (const [i, { host = "127.0.0.1", port, statsPort, webPort }] of members.entries()) {
     const name = `MEMBER${i + 1}`;
     replace(`presetenv ${name} ringlet${i + 1}`, `setenv ${name} ${host}`);
     replace(`{${name}}:8102" check port 22222`, `{${name}}:${port}" check port ${statsPort}`);
+    if (webPort !== undefined) replace(`{${name}}:8104"`, `{${name}}:${webPort}"`);
   }
   return text;
 }

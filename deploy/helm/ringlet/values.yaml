@@ -28,6 +28,9 @@ tls:
   # Requires client certificates, signed by the Secret's ca.crt.
   authClients: false
 
+# Adds port 8180 to the Service, for HTTP and WebSocket clients. They need the password or a ticket.
+web: false
+
 # Variables of the members, such as RINGLET_MAXMEMORY: 256mb. They override those of the chart.
 # A map is used as valueFrom.
 env: {}

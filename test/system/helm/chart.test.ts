@@ -2,17 +2,27 @@
 import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { RINGLET_VERSION } from "../../../src/base/version.ts";
-import { type DeployedMember, readDeployFile } from "../helpers/deploy-files.ts";
+import { type DeployedMember, readDeployFile, readWithWeb } from "../helpers/deploy-files.ts";
 import { chartMembers, find, type Objects, refusal, render, uninstalled } from "./chart.ts";
 import { CHART, parentOf } from "./chart-folders.ts";
 
 const SECRETS = { password: "password", cluster: "secret" };
+const WEB_SERVICE_PORT = { name: "web", port: 8180, targetPort: "web" };
 
 /** Returns the security contexts of the members' pods and of the balancer's. */
 const securityContexts = (objects: Objects) =>
   [find(objects, "StatefulSet"), find(objects, "Deployment", "ringlet-balancer")].map(
     ({ spec }) => spec.template.spec.securityContext,
   );
+
+const configOf = (all: Objects): string =>
+  find(all, "ConfigMap", "ringlet-balancer").data["haproxy.cfg"];
+
+/** Returns the configuration in kubernetes.yaml, with the variables of its pods filled in. */
+const expandedConfigOf = (manifest: Objects) =>
+  configOf(manifest)
+    .replace(/ *presetenv.*\n/g, "")
+    .replace(/\$\{MEMBER(\d)\}/g, (_, n) => `ringlet-${n - 1}.shop.svc.cluster.local`);
 
 it("has the version of the package", () => {
   const { version, appVersion } = parse(readDeployFile("helm/ringlet/Chart.yaml"));
@@ -31,12 +41,8 @@ it("installs three strict members behind the HAProxy of kubernetes.yaml", async 
   });
 
   const manifest = parseAllDocuments(readDeployFile("kubernetes.yaml")).map((each) => each.toJS());
-  const configOf = (all: Objects) => find(all, "ConfigMap", "ringlet-balancer").data["haproxy.cfg"];
-  expect(configOf(objects)).toBe(
-    configOf(manifest)
-      .replace(/ *presetenv.*\n/g, "")
-      .replace(/\$\{MEMBER(\d)\}/g, (_, n) => `ringlet-${n - 1}.shop.svc.cluster.local`),
-  );
+  expect(configOf(objects)).toBe(expandedConfigOf(manifest).replace(/\.if .*\.endif\n/s, ""));
+  expect(JSON.stringify(objects.filter(({ kind }) => kind !== "Secret"))).not.toMatch(/web/i);
   const podOf = (all: Objects) => find(all, "Deployment", "ringlet-balancer").spec.template;
   const { env: _, ...haproxy } = podOf(manifest).spec.containers[0];
   expect(podOf(objects).spec.containers).toEqual([haproxy]);
@@ -47,6 +53,45 @@ it("installs three strict members behind the HAProxy of kubernetes.yaml", async 
       { apiVersion: "v1", kind: "PersistentVolumeClaim" },
     ]);
   }
+});
+
+it("adds the web port of kubernetes.yaml to a release, which keeps its names and its data", async (context) => {
+  const before = await render(context);
+  const objects = await render(context, { web: true }, before);
+  const identity = (all: Objects) =>
+    all.map(({ kind, metadata, spec, data }) => [
+      metadata,
+      spec?.selector,
+      spec?.volumeClaimTemplates,
+      kind === "Secret" && data,
+    ]);
+  expect(identity(objects)).toEqual(identity(before));
+
+  const manifest = parseAllDocuments(readWithWeb("kubernetes.yaml")).map((each) => each.toJS());
+  expect(configOf(objects)).toBe(
+    expandedConfigOf(manifest)
+      .replace(/^\.(if|endif).*\n/gm, "")
+      .replace(/"\$\{WEB_BIND\}"/, ":8180"),
+  );
+  const portsOf = (all: Objects) =>
+    find(all, "Deployment", "ringlet-balancer").spec.template.spec.containers[0].ports;
+  expect(portsOf(objects)).toEqual(portsOf(manifest));
+  expect(find(objects, "Service").spec.ports).toContainEqual(WEB_SERVICE_PORT);
+  for (const { host, env } of chartMembers(objects, SECRETS)) {
+    expect(find(objects, "Service", host).spec.ports).toContainEqual({ name: "web", port: 8104 });
+    expect(env).toMatchObject({
+      RINGLET_WEB_LISTEN: "0.0.0.0:8104",
+      RINGLET_REQUIREPASS: SECRETS.password,
+    });
+  }
+});
+
+it("offers the web port of a standalone node that has tickets in place of a password", async (context) => {
+  const env = { "env.RINGLET_REQUIREPASS": "", "env.RINGLET_TICKET_KEYS": "/tls/tickets" };
+  const objects = await render(context, { mode: "standalone", web: true, ...env });
+  expect(find(objects, "Service").spec.ports).toContainEqual(WEB_SERVICE_PORT);
+  const [{ ports }] = find(objects, "StatefulSet").spec.template.spec.containers;
+  expect(ports).toContainEqual({ name: "web", containerPort: 8104 });
 });
 
 it("passes the mode of a ring, which could not be founded with five members otherwise", async (context) => {
@@ -168,12 +213,17 @@ it("names the values of a dependency in its advice", async (context) => {
 });
 
 it("opens every port on IPv6 too", async (context) => {
-  const objects = await render(context, { ipv6: true });
+  const objects = await render(context, { ipv6: true, web: true });
   const [{ args, env }] = chartMembers(objects, SECRETS) as [DeployedMember];
   expect(args).toContain("[::]:8101");
   expect(env).toMatchObject({ RINGLET_BIND: "0.0.0.0 ::", RINGLET_STATS_LISTEN: "[::]:22222" });
+  expect(env.RINGLET_WEB_LISTEN).toBe("[::]:8104");
   const config = find(objects, "ConfigMap", "ringlet-balancer").data["haproxy.cfg"];
-  expect(config.match(/bind .*/g)).toEqual(["bind :::8100 v4v6", "bind :::8404 v4v6"]);
+  expect(config.match(/bind .*/g)).toEqual([
+    "bind :::8100 v4v6",
+    "bind :::8180 v4v6",
+    "bind :::8404 v4v6",
+  ]);
 });
 
 it("names each value that has a wrong type or form", async (context) => {
@@ -200,6 +250,10 @@ it.for([
   [{ members: 2 }, "at least 3 members"],
   [{ "env.RINGLET_STRICT": 0 }, "env cannot set RINGLET_STRICT"],
   [{ "tls.authClients": true }, "set tls.existingSecret"],
+  [{ web: true, "env.RINGLET_REQUIREPASS": "" }, "needs a password or tickets"],
+  [{ web: true, "env.RINGLET_REQUIREPASS": null }, "needs a password or tickets"],
+  [{ web: true, "env.RINGLET_PROTECTED_MODE": false }, "needs protected mode"],
+  [{ web: true, "env.RINGLET_WEB_LISTEN": "0.0.0.0:80" }, "Remove env.RINGLET_WEB_LISTEN"],
 ] as const)("refuses the values %j", async ([values, message], context) => {
   expect(await refusal(context, values)).toContain(message);
 });

@@ -39,6 +39,9 @@ export const readAsRing = (name: string): string =>
     "$1",
   );
 
+/** Reads a file in which the operator has uncommented the lines for web clients. */
+export const readWithWeb = (name: string): string => readDeployFile(name).replaceAll("#web ", "");
+
 const variablesOf = ({ password, cluster }: Secrets): Variables => ({
   RINGLET_REQUIREPASS: password,
   RINGLET_CLUSTER_SECRET: cluster,

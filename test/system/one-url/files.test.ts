@@ -9,6 +9,7 @@ import {
   kubernetesMembers,
   podVariables,
   readDeployFile,
+  readWithWeb,
   type Variables,
 } from "../helpers/deploy-files.ts";
 import { blocksOf } from "../helpers/page-shell.ts";
@@ -68,6 +69,42 @@ it("kubernetes.yaml has a Service for HAProxy, with the same configuration", () 
       return addressOf({ ...member, host: `${pod}.shop.svc.cluster.local` });
     }),
   );
+});
+
+const MEMBER_WEB_PORT = Number(/:(\d+)" track/.exec(CONFIG)![1]);
+
+it.for(["compose.yaml", "kubernetes.yaml"])("%s has no web port by default", (name) => {
+  const objects = parseAllDocuments(readDeployFile(name)).map((each) => each.toJS());
+  expect(JSON.stringify(objects.filter(({ kind }) => kind !== "ConfigMap"))).not.toMatch(/web/i);
+});
+
+it("compose.web.yaml publishes only HAProxy's web port, and leaves the password required", () => {
+  const { balancer, ...members } = parse(readDeployFile("compose.web.yaml")).services;
+  expect(balancer).toEqual({ environment: { WEB_BIND: ":8180" }, ports: ["127.0.0.1:8180:8180"] });
+  expect(Object.keys(members)).toEqual(composeMembers(SECRETS).map(({ host }) => host));
+  const environment = {
+    RINGLET_WEB_LISTEN: `0.0.0.0:${MEMBER_WEB_PORT}`,
+    RINGLET_WEB_ORIGINS: expect.stringMatching(/:-\}$/),
+  };
+  for (const member of Object.values(members)) expect(member).toEqual({ environment });
+  expect(readDeployFile("compose.yaml")).toMatch(/RINGLET_REQUIREPASS: \$\{\w+:\?/);
+});
+
+it("the web lines of kubernetes.yaml lead from the Service to members with a password", () => {
+  const objects = parseAllDocuments(readWithWeb("kubernetes.yaml")).map((each) => each.toJS());
+  const specOf = (kind: string, name: string) =>
+    objects.find((one) => one.kind === kind && one.metadata.name === name).spec;
+  const [haproxy] = specOf("Deployment", "ringlet-balancer").template.spec.containers;
+  expect(specOf("Service", "ringlet-balancer").ports).toContainEqual({ name: "web", port: 8180 });
+  expect(podVariables(haproxy.env, "balancer", SECRETS).WEB_BIND).toBe(":8180");
+  for (const { host, env } of kubernetesMembers(SECRETS, readWithWeb)) {
+    const { ports } = specOf("Service", host.split(".")[0]!);
+    expect(ports).toContainEqual({ name: "web", port: MEMBER_WEB_PORT });
+    expect(env).toMatchObject({
+      RINGLET_WEB_LISTEN: `0.0.0.0:${MEMBER_WEB_PORT}`,
+      RINGLET_REQUIREPASS: SECRETS.password,
+    });
+  }
 });
 
 it("haproxy.cfg lets connections be idle for weeks", () => {

@@ -4,20 +4,23 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { connect, createServer, type Socket } from "node:net";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
+import type { MemberAddress } from "../../../bench/client-failover/one-url/haproxy.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { readDeployFile } from "../helpers/deploy-files.ts";
 import { until } from "../helpers/until.ts";
 import { startHaproxy } from "./haproxy.ts";
 
-/** A member that replies to any input with its name. */
+/** A member that replies to any input with its name, in upper case on its web port. */
 class MockMember {
   state: "ready" | "unready" | "draining" | "busy" | "frozen" = "ready";
   requests = 0;
 
-  async listen(name: string, host: string, port: number, statsPort: number): Promise<this> {
-    const clients = createServer((socket) => {
-      socket.on("error", () => {}).on("data", () => socket.write(name));
-    });
+  async listen(name: string, host: string, ports: MemberAddress): Promise<this> {
+    const replying = (reply: string) =>
+      createServer((socket) => {
+        socket.on("error", () => {}).on("data", () => socket.write(reply));
+      });
+    const [clients, web] = [replying(name), replying(name.toUpperCase())];
     const stats = createHttpServer(({ url }, response) => {
       this.requests++;
       const { state } = this;
@@ -26,10 +29,12 @@ class MockMember {
     });
     onTestFinished(() => {
       clients.close();
+      web.close();
       stats.close().closeAllConnections();
     });
-    await once(clients.listen(port, host), "listening");
-    await once(stats.listen(statsPort, host), "listening");
+    await once(clients.listen(ports.port, host), "listening");
+    await once(web.listen(ports.webPort, host), "listening");
+    await once(stats.listen(ports.statsPort, host), "listening");
     return this;
   }
 
@@ -70,36 +75,47 @@ async function connectThree(port: number) {
 }
 
 async function planMembers() {
-  const ports = await freePorts(6);
-  return [0, 2, 4].map((i) => ({ port: ports[i]!, statsPort: ports[i + 1]! }));
+  const ports = await freePorts(9);
+  return [0, 3, 6].map((i) => ({
+    port: ports[i]!,
+    statsPort: ports[i + 1]!,
+    webPort: ports[i + 2]!,
+  }));
 }
 
-/** Starts the members a, b and c behind HAProxy, with a connection to each. */
+/**
+ * Starts the members a, b and c behind HAProxy, with a connection to each on both ports. `existing`
+ * and `fresh` return the members of the Redis port, followed by those of the web port.
+ */
 async function start(context: TestContext) {
   const members = await planMembers();
   const mocks = await Promise.all(
-    members.map(({ port, statsPort }, i) =>
-      new MockMember().listen("abc"[i]!, "127.0.0.1", port, statsPort),
-    ),
+    members.map((ports, i) => new MockMember().listen("abc"[i]!, "127.0.0.1", ports)),
   );
-  const port = await startHaproxy(context, { members });
+  const [webPort] = (await freePorts(1)) as [number];
+  const port = await startHaproxy(context, { members, webBind: `127.0.0.1:${webPort}` });
   // Until its first successful check, a server is marked down by a single failure.
   await until(() => mocks.every(({ requests }) => requests >= 6));
-  const { sockets } = await connectThree(port);
+  const connectBoth = () => Promise.all([port, webPort].map(connectThree));
+  const sockets = new Map((await connectBoth()).flatMap(({ sockets }) => [...sockets]));
   const existing = async () =>
-    (await Promise.all([..."abc"].map((name) => memberOf(sockets.get(name)!)))).join();
-  return { mocks, existing, fresh: async () => (await connectThree(port)).names };
+    (await Promise.all([..."abcABC"].map((name) => memberOf(sockets.get(name)!)))).join();
+  return {
+    mocks,
+    existing,
+    fresh: async () => (await connectBoth()).map(({ names }) => names).join(),
+  };
 }
 
 it("keeps and accepts clients while no member is ready, and then drops the member that stays unready", async (context) => {
   const { mocks, existing, fresh } = await start(context);
   for (const mock of mocks) mock.state = "unready";
   await mocks[0]!.outlastChecks();
-  expect([await existing(), await fresh()]).toEqual(["a,b,c", "a,b,c"]);
+  expect([await existing(), await fresh()]).toEqual(["a,b,c,A,B,C", "a,b,c,A,B,C"]);
 
   for (const mock of mocks.slice(1)) mock.state = "ready";
-  await expect.poll(existing).toBe("closed,b,c");
-  expect(await fresh()).toBe("b,c");
+  await expect.poll(existing).toBe("closed,b,c,closed,B,C");
+  expect(await fresh()).toBe("b,c,B,C");
 });
 
 it("lets a draining member finish its connections, and closes those of a frozen member", async (context) => {
@@ -107,18 +123,28 @@ it("lets a draining member finish its connections, and closes those of a frozen 
   mocks[0]!.state = "draining";
   mocks[1]!.state = "frozen";
   await mocks[0]!.outlastChecks();
-  await expect.poll(existing).toBe("a,closed,c");
-  expect(await fresh()).toBe("c");
+  await expect.poll(existing).toBe("a,closed,c,A,closed,C");
+  expect(await fresh()).toBe("c,C");
 
   for (const mock of mocks) mock.state = "ready";
-  await expect.poll(fresh).toBe("a,b,c");
+  await expect.poll(fresh).toBe("a,b,c,A,B,C");
 });
 
 it("keeps the connections of a busy member that is not known to be ready", async (context) => {
   const { mocks, existing, fresh } = await start(context);
   mocks[0]!.state = "busy";
   await mocks[0]!.outlastChecks();
-  expect([await existing(), await fresh()]).toEqual(["a,b,c", "b,c"]);
+  expect([await existing(), await fresh()]).toEqual(["a,b,c,A,B,C", "b,c,B,C"]);
+});
+
+it.for([undefined, ""])("has no web port if WEB_BIND is %j", async (webBind, context) => {
+  // HAProxy refuses to start if two sections have the same name.
+  const port = await startHaproxy(
+    context,
+    { members: await planMembers(), ...(webBind !== undefined && { webBind }) },
+    "backend web\n",
+  );
+  expect(await memberOf(open(port))).toBe("closed");
 });
 
 it("passes the startup probe of kubernetes.yaml once it reaches a member, even without a leader", async (context) => {
@@ -134,7 +160,7 @@ it("passes the startup probe of kubernetes.yaml once it reaches a member, even w
 
   const mock = new MockMember();
   mock.state = "unready";
-  await mock.listen("c", "127.0.0.1", members[2]!.port, members[2]!.statsPort);
+  await mock.listen("c", "127.0.0.1", members[2]!);
   await expect.poll(() => probe("/member")).toBe(200);
 });
 
@@ -174,7 +200,7 @@ it.runIf(process.platform === "linux")(
     expect(await fresh()).toBe("closed");
 
     const place = async (i: number, name: string, address: string) => {
-      await new MockMember().listen(name, address, members[i]!.port, members[i]!.statsPort);
+      await new MockMember().listen(name, address, members[i]!);
       records.set(members[i]!.host, address);
     };
     for (const i of members.keys()) await place(i, "abc"[i]!, "127.0.0.1");

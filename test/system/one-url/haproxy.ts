@@ -14,10 +14,13 @@ import { until } from "../helpers/until.ts";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
-/** Resolves when HAProxy accepts clients, to its port. `more` is appended to the file. */
+/**
+ * Resolves when HAProxy accepts clients, to its port. `more` is appended to the file. `webBind` is
+ * the variable WEB_BIND.
+ */
 export async function startHaproxy(
   context: TestContext,
-  addresses: Omit<Addresses, "port">,
+  { webBind, ...addresses }: Omit<Addresses, "port"> & { readonly webBind?: string },
   more = "",
 ) {
   const program = requireProgram(context, "haproxy");
@@ -26,7 +29,10 @@ export async function startHaproxy(
   const file = join(folder, "haproxy.cfg");
   writeFileSync(file, haproxyConfig(ROOT, { ...addresses, port }) + more);
   // With -dW, a warning about the file is an error.
-  const child = spawn(program, ["-db", "-dW", "-f", file], { stdio: ["ignore", "ignore", "pipe"] });
+  const child = spawn(program, ["-db", "-dW", "-f", file], {
+    stdio: ["ignore", "ignore", "pipe"],
+    env: { ...process.env, WEB_BIND: webBind },
+  });
   let log = "";
   child.stderr.on("data", (text) => {
     log += text;

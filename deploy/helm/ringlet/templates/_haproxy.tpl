@@ -48,6 +48,15 @@ backend ready
   {{- range $i, $host := $hosts }}
   server member{{ add1 $i }} "{{ $host }}:8102" check port 22222
   {{- end }}
+{{- if .Values.web }}
+listen web
+  bind {{ if .Values.ipv6 }}:::8180 v4v6{{ else }}:8180{{ end }}
+  balance roundrobin
+  default-server on-marked-down shutdown-sessions
+  {{- range $i, $host := $hosts }}
+  server member{{ add1 $i }} "{{ $host }}:8104" track ringlet/member{{ add1 $i }}
+  {{- end }}
+{{- end }}
 listen probes
   bind {{ if .Values.ipv6 }}:::8404 v4v6{{ else }}:8404{{ end }}
   mode http

@@ -23,7 +23,7 @@ spec:
         - name: haproxy
           image: {{ quote .Values.balancer.image }}
           resources: {{ .Values.balancer.resources | default dict | toJson }}
-          ports: [{ name: redis, containerPort: 8100 }]
+          ports: [{ name: redis, containerPort: 8100 }{{ if .Values.web }}, { name: web, containerPort: 8180 }{{ end }}]
           # The pod is ready once it has reached a member, and stays ready without a leader.
           startupProbe: { httpGet: { path: /member, port: 8404 }, periodSeconds: 1, failureThreshold: 3600 }
           readinessProbe: { httpGet: { path: /self, port: 8404 }, periodSeconds: 2 }

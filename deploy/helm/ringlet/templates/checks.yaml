@@ -60,3 +60,17 @@
 {{- if and .Values.tls.authClients (not .Values.tls.existingSecret) }}
 {{- fail (printf "%stls.authClients needs a certificate: set %stls.existingSecret." $at $at) }}
 {{- end }}
+
+{{- if .Values.web }}
+{{- $env := .Values.env | default dict }}
+{{- if and (hasKey $env "RINGLET_REQUIREPASS") (not $env.RINGLET_REQUIREPASS) (not $env.RINGLET_TICKET_KEYS) }}
+{{- fail (printf "%sweb needs a password or tickets, but %senv.RINGLET_REQUIREPASS is empty. Nothing was changed. Remove that variable, or set %senv.RINGLET_TICKET_KEYS." $at $at $at) }}
+{{- end }}
+{{- /* The chart cannot see whether the Secret's password is empty. Protected mode covers that case. */}}
+{{- if hasKey $env "RINGLET_PROTECTED_MODE" }}
+{{- fail (printf "%sweb needs protected mode, which refuses clients if the password is empty. Nothing was changed. Remove %senv.RINGLET_PROTECTED_MODE." $at $at) }}
+{{- end }}
+{{- if hasKey $env "RINGLET_WEB_LISTEN" }}
+{{- fail (printf "%sweb sets the members' address for web clients. Nothing was changed. Remove %senv.RINGLET_WEB_LISTEN." $at $at) }}
+{{- end }}
+{{- end }}

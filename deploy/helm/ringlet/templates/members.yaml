@@ -10,6 +10,7 @@
 {{- $env := dict "RINGLET_STATS_LISTEN" (print $wildcard ":22222") }}
 {{- $_ := set $env "RINGLET_REQUIREPASS" (dict "secretKeyRef" (dict "name" $secret "key" "password")) }}
 {{- if .Values.ipv6 }}{{ $_ = set $env "RINGLET_BIND" "0.0.0.0 ::" }}{{ end }}
+{{- if .Values.web }}{{ $_ = set $env "RINGLET_WEB_LISTEN" (print $wildcard ":8104") }}{{ end }}
 {{- if $isCluster }}
 {{- $_ = set $env "RINGLET_CLUSTER_SECRET" (dict "secretKeyRef" (dict "name" $secret "key" "cluster")) }}
 {{- $_ = set $env "RINGLET_CLUSTER_PREVIOUS_SECRET" (dict "secretKeyRef" (dict "name" $secret "key" "previous-cluster" "optional" true)) }}
@@ -36,7 +37,7 @@ kind: Service
 metadata: { name: {{ quote $name }}, namespace: {{ quote $namespace }}, labels: {{ $labels }} }
 spec:
   selector: {{ include "ringlet.labels" (list . (ternary "balancer" "member" $isCluster)) }}
-  ports: [{ name: redis, port: 6379, targetPort: redis }]
+  ports: [{ name: redis, port: 6379, targetPort: redis }{{ if .Values.web }}, { name: web, port: 8180, targetPort: web }{{ end }}]
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -99,6 +100,9 @@ spec:
           ports:
             - { name: redis, containerPort: 8102 }
             - { name: stats, containerPort: 22222 }
+            {{- if .Values.web }}
+            - { name: web, containerPort: 8104 }
+            {{- end }}
           # Allows an hour for loading the data.
           startupProbe:
             httpGet: { path: /healthz, port: 22222 }
@@ -158,6 +162,9 @@ spec:
     - { name: redis, port: 8102 }
     - { name: sentinel, port: 28102 }
     - { name: stats, port: 22222 }
+    {{- if $.Values.web }}
+    - { name: web, port: 8104 }
+    {{- end }}
 {{- end }}
 ---
 # The list is not in the StatefulSet, because running members need no restart when it changes.
