@@ -1,7 +1,7 @@
 // Entry point of codec.wasm: pure functions that parse and encode messages. They work on a single
 // scratch region, which the host obtains with reserve().
 
-export { parseRequest, requestLeft, requestPos, requestResume, requestWanted, respIndex } from "./codec/resp-request";
+export { parseRequest, requestArgc, requestLeft, requestPos, requestResume, requestWanted, respIndex } from "./codec/resp-request";
 export { crc32, crc32Lowercase } from "./codec/crc32";
 export { hashToken, hashTokens, hashWord } from "./codec/token";
 export { capabilitiesCheck } from "./codec/capabilities";

@@ -22,6 +22,7 @@ import { COMMAND_SOURCES, HOST_FILE, KERNEL_FILE, makeCommands, STORE_FILE } fro
 import { compile } from "./compile.mjs";
 import { compileSimulators, SIMULATOR_SOURCES, SIMULATORS } from "./compile-simulators.mjs";
 import { copyDeclarations } from "./declarations.mjs";
+import { KEY_RULES_FILE } from "./key-rules.mjs";
 import { LAYOUT_SOURCES, layoutFiles, makeLayouts } from "./layouts.mjs";
 import { requireMatch } from "./must-match.mjs";
 import { REPLIES_FILE } from "./reply-types.mjs";
@@ -145,11 +146,12 @@ function layoutsPart() {
 function commandsPart() {
   return {
     name: "commands",
-    outputs: [KERNEL_FILE, HOST_FILE, STORE_FILE, REPLIES_FILE],
+    outputs: [KERNEL_FILE, HOST_FILE, STORE_FILE, REPLIES_FILE, KEY_RULES_FILE],
     inputs: [
       ...COMMAND_SOURCES,
       "tools/commands.mjs",
       "tools/command-checks.mjs",
+      "tools/key-rules.mjs",
       "tools/reply-types.mjs",
       "assembly/kernel/commands",
     ],

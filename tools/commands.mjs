@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { basename, dirname, join, win32 } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { checkRows, functionOf } from "./command-checks.mjs";
+import { FINDERS_FILE, KEY_RULES_FILE, keyRulesText } from "./key-rules.mjs";
 import { mustApply } from "./must-match.mjs";
 import { REPLIES_FILE, repliesText } from "./reply-types.mjs";
 
@@ -27,6 +28,7 @@ export const COMMAND_SOURCES = [
   SESSION_COMMANDS,
   "src/server/session-commands.ts",
   NUMBERS_FILE,
+  FINDERS_FILE,
 ];
 
 export async function makeCommands() {
@@ -36,7 +38,7 @@ export async function makeCommands() {
     .map((file) => file.replaceAll("\\", "/"))
     .filter((file) => file.includes("/") && file.endsWith(".ts") && !file.startsWith("generated/"))
     .sort();
-  const { sessionCommands, serverOnlyCommands, COMMAND_NUMBERS, ...modules } =
+  const { sessionCommands, serverOnlyCommands, COMMAND_NUMBERS, finders, ...modules } =
     await loadRows(files);
   const found = files.flatMap((file, i) =>
     Object.entries(modules[`file${i}`])
@@ -49,6 +51,7 @@ export async function makeCommands() {
   writeIfChanged(KERNEL_FILE, kernelText(ofKernel));
   writeIfChanged(HOST_FILE, hostText(ofKernel, commands, sessionCommands, serverOnlyCommands));
   writeIfChanged(STORE_FILE, storeText(found));
+  writeIfChanged(KEY_RULES_FILE, keyRulesText([...commands, ...sessionCommands], finders));
   const sessionFiles = readdirSync(join(root, SESSION_COMMANDS), { recursive: true });
   const ofSessions = sessionFiles.flatMap((file) => {
     const row = sessionCommands.find(({ name }) => basename(file) === `${name}.ts`);
@@ -105,6 +108,7 @@ async function loadRows(files) {
             `export { serverOnlyCommands } from ${path(`${FAMILIES}/server-only/index.ts`)};`,
             `export { sessionCommands } from ${path("src/server/session-commands.ts")};`,
             `export { COMMAND_NUMBERS } from ${path(NUMBERS_FILE)};`,
+            `export * as finders from ${path(FINDERS_FILE)};`,
           ].join("\n");
         },
       },

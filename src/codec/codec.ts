@@ -17,9 +17,10 @@ import { type EntropyExports, type EntropyFace, entropyFace } from "./entropy.ts
 import { type HashExports, type HashFace, hashFace } from "./hash.ts";
 import { CodecInstance, instantiate, type ModuleSource } from "./instance.ts";
 import { type MemcachedExports, type MemcachedFace, memcachedFace } from "./memcached.ts";
+import type { ScannerExports } from "./resp-ranges.ts";
 import { type RespReplyExports, type RespReplyFace, respReplyFace } from "./resp-reply.ts";
 import { type RespRequestExports, type RespRequestFace, respRequestFace } from "./resp-request.ts";
-import { type RespStreamExports, type RespStreamFace, respStreamFace } from "./resp-stream.ts";
+import { type RespStreamFace, respStreamFace } from "./resp-stream.ts";
 
 /** The codec returned by `loadCodec()`. The interfaces that it extends document the methods. */
 export interface Codec
@@ -46,7 +47,7 @@ interface CodecExports
     EntropyExports,
     RespRequestExports,
     RespReplyExports,
-    RespStreamExports,
+    ScannerExports,
     MemcachedExports,
     DnodeExports {}
 

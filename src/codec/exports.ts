@@ -18,6 +18,7 @@ export type { OpenChunkOptions } from "./entropy.ts";
 export type { EntropyCipher, EntropyNegotiation, SnapshotHeader } from "./entropy-format.ts";
 export type { SnapshotOpener, SnapshotOpenerOptions } from "./entropy-stream.ts";
 export type { Hasher, HashName } from "./hash.ts";
+export { keyPositions } from "./key-positions.ts";
 export type {
   MemcachedLimits,
   MemcachedReplies,
@@ -32,9 +33,16 @@ export type {
   MemcachedValue,
 } from "./memcached-message.ts";
 export type { RequestArgument, RequestLimits } from "./request-writer.ts";
+export type { RawMessage, RawRequest } from "./resp-ranges.ts";
 export type { RespReplies, RespReply } from "./resp-reply.ts";
 export type { RespRequests } from "./resp-request.ts";
-export type { ReplyReader, RequestReader, TextReplies } from "./resp-stream.ts";
+export type {
+  RawReplyReader,
+  RawRequestReader,
+  ReplyReader,
+  RequestReader,
+  TextReplies,
+} from "./resp-stream.ts";
 export type { TextReply } from "./resp-text.ts";
 export type { RespEntry, RespValue } from "./resp-value.ts";
 export type { ReaderOptions } from "./stream-reader.ts";

@@ -68,7 +68,8 @@ export interface RespReplyExports extends CodecMemoryExports {
   replyIndex(input: number, length: number, out: number, capacity: number, most: number): number;
 }
 
-const errorOf = errorsOf("reply", [
+/** Converts a status of the reply parser to an error. */
+export const errorOf = errorsOf("reply", [
   ["RESP_BAD_TYPE", "the type byte is unknown"],
   ["RESP_BAD_LINE", "a line has a CR or an LF without the other"],
   ["RESP_LONG_LINE", "a line is longer than 64 KiB"],

@@ -4,7 +4,14 @@ import { REPLY_SCANNER } from "../base/layouts/codec.ts";
 import type { CodecError } from "./codec-error.ts";
 import type { CodecInstance } from "./instance.ts";
 import { type DecodeText, type ReplyModel, RespModel } from "./resp-build.ts";
-import { parseReplies, type RespReplyExports } from "./resp-reply.ts";
+import {
+  type RawMessage,
+  type RawRequest,
+  rawReplies,
+  rawRequests,
+  type ScannerExports,
+} from "./resp-ranges.ts";
+import { parseReplies } from "./resp-reply.ts";
 import type { RespRequestFace } from "./resp-request.ts";
 import { TextModel, type TextReply } from "./resp-text.ts";
 import type { RespValue } from "./resp-value.ts";
@@ -47,6 +54,19 @@ export interface ReplyReader<Value = RespValue> {
   read(chunk: Uint8Array): Messages<Value>;
 }
 
+/** Reads the commands of one connection, with their bytes. See `RequestReader` for the errors. */
+export interface RawRequestReader {
+  read(
+    chunk: Uint8Array,
+    options?: { readonly unauthenticated?: boolean },
+  ): ReaderState & { readonly messages: RawRequest[] };
+}
+
+/** Reads the replies of one connection as bytes. See `ReplyReader` for the errors. */
+export interface RawReplyReader {
+  read(chunk: Uint8Array): ReaderState & { readonly messages: RawMessage[] };
+}
+
 export interface RespStreamFace {
   /**
    * Creates a reader for a stream of commands, whose chunks may end at any byte. It returns the
@@ -71,6 +91,19 @@ export interface RespStreamFace {
   /** Like `requestReader`, for the replies and errors of `parseTextReplies`. */
   textReplyReader(options?: ReaderOptions): ReplyReader<TextReply>;
   /**
+   * Like `requestReader`, but also returns the bytes of each command, and their range in the stream.
+   * Empty commands, such as blank lines, get no reply from a server, and are skipped.
+   *
+   * @example
+   * for (const { bytes, command } of reader.read(chunk).messages) server.write(bytes);
+   */
+  rawRequestReader(options?: ReaderOptions): RawRequestReader;
+  /**
+   * Like `replyReader`, but returns the bytes of each reply and their range in the stream, in place
+   * of its value. A push is a message of its own, and attributes belong to the reply after them.
+   */
+  rawReplyReader(options?: ReaderOptions): RawReplyReader;
+  /**
    * Like `parseReplies`, but returns strings, numbers and arrays. A returned string can keep up to
    * 4 KiB of the neighbouring replies in memory. A string that is longer than the JavaScript engine
    * allows (just under 512 MiB in V8) makes the call throw.
@@ -81,19 +114,7 @@ export interface RespStreamFace {
   parseTextReplies(bytes: Uint8Array, offset?: number): TextReplies;
 }
 
-/** The resumable scanners of assembly/codec/resp-request.ts and resp-reply.ts. */
-export interface RespStreamExports extends RespReplyExports {
-  requestResume(pos: number, left: number): void;
-  parseRequest(end: number, index: 0, capacity: 0, unauthenticated: boolean): number;
-  readonly requestPos: WebAssembly.Global;
-  readonly requestLeft: WebAssembly.Global;
-  readonly requestWanted: WebAssembly.Global;
-  scanReply(pos: number, end: number, state: number, out: 0, outEnd: 0, base: 0): number;
-  readonly replyPos: WebAssembly.Global;
-  readonly replyWanted: WebAssembly.Global;
-}
-
-type Instance = CodecInstance<RespStreamExports>;
+type Instance = CodecInstance<ScannerExports>;
 
 export function respStreamFace(
   instance: Instance,
@@ -116,7 +137,53 @@ export function respStreamFace(
     },
     replyReader: (options = {}) => new StreamReader(new ReplyFormat(instance, typed), options),
     textReplyReader: (options = {}) => new StreamReader(new ReplyFormat(instance, text), options),
+    rawRequestReader(options = {}) {
+      const format = new RequestFormat(instance, requests);
+      const read = rawReader(format, options, (bytes, base) => {
+        const parsed = format.parse(bytes);
+        const complete = bytes.subarray(0, parsed.end);
+        return { ...parsed, values: rawRequests(instance, complete, base, parsed.values) };
+      });
+      return {
+        read(chunk, access) {
+          format.unauthenticated = access?.unauthenticated === true;
+          return read(chunk);
+        },
+      };
+    },
+    rawReplyReader: (options = {}) => ({
+      read: rawReader(new ReplyFormat(instance, typed), options, (bytes, base) =>
+        rawReplies(instance, bytes, base),
+      ),
+    }),
     parseTextReplies: (bytes, offset = 0) => parseReplies(instance, text, bytes, offset),
+  };
+}
+
+/**
+ * Returns the `read` function of a raw reader. It scans partial messages with `format`, and passes
+ * complete messages to `parse`, with their offset in the stream.
+ */
+function rawReader<Message>(
+  format: StreamFormat<unknown>,
+  options: ReaderOptions,
+  parse: (bytes: Uint8Array, base: number) => Messages<Message> & Ending,
+): (chunk: Uint8Array) => ReaderState & { readonly messages: Message[] } {
+  let base = 0;
+  const raw: StreamFormat<Message> = {
+    parse(bytes) {
+      const parsed = parse(bytes, base);
+      base += parsed.end;
+      return parsed;
+    },
+    scan: (bytes) => format.scan(bytes),
+    restart: () => format.restart(),
+    isLifted: (error) => format.isLifted?.(error) === true,
+  };
+  const reader = new StreamReader(raw, options);
+  return (chunk) => {
+    const { values, status, wanted, error } = reader.read(chunk);
+    return { messages: values, status, wanted, error };
   };
 }
 

@@ -1,9 +1,9 @@
 // Parses keys that follow their count: numkeys key [key …].
 
+import { counted } from "../base/find-keys.ts";
 import { listOf } from "../base/list-of.ts";
 import { type Call, CommandError, NO_KEYS, syntaxError } from "../store/command.ts";
 import { readInteger } from "./parse.ts";
-import { counted } from "./server-only/find-keys.ts";
 
 /** The key metadata of a command whose arguments start with numkeys. */
 export const NUMBERED_KEYS = { keys: NO_KEYS, findKeys: counted(1) } as const;

@@ -181,6 +181,8 @@ export interface SessionCall {
 export interface SessionCommand<_Reply extends string = string> extends CommandFacts {
   /** The subcommands, which are selected by the first argument. */
   readonly subcommands?: readonly SessionCommand[];
+  /** Finds keys that `keys` cannot describe, for COMMAND GETKEYS and the codec. Routing ignores it. */
+  readonly findKeys?: (args: readonly string[]) => number[];
   /**
    * Returns true if the call reports on all commands, so that lazily loaded commands must be loaded
    * first. Not needed for a command that is itself loaded lazily.

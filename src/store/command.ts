@@ -1,6 +1,7 @@
 // The definition of a command on keys: its metadata, the context that it runs in, and common
 // errors.
 
+import type { KeyRange } from "../base/find-keys.ts";
 import type { RingFormatName } from "../base/ring-format.ts";
 import type { ArgumentReader, Arguments } from "./arguments.ts";
 import type { Database, Key } from "./database.ts";
@@ -83,15 +84,7 @@ export const toldFlags = ({ flags }: Pick<Command, "flags">): CommandFlag[] =>
 /** The Redis flags of a key, which describe how a command accesses and changes its value. */
 export type KeyFlag = "RO" | "RW" | "OW" | "RM" | "access" | "update" | "insert" | "delete";
 
-/**
- * The positions of a command's keys: every `step`-th argument from `first` to `last`. A negative
- * `last` counts from the end. All fields are 0 if the command has no keys.
- */
-export interface KeyRange {
-  readonly first: number;
-  readonly last: number;
-  readonly step: number;
-}
+export type { KeyRange };
 
 /**
  * The kernel's implementation of a command. The kernel runs the command whenever it can, and the
@@ -286,7 +279,10 @@ export interface CommandFacts {
  * in the notation of tools/reply-types.mjs. It is a type argument so that no bundle contains it.
  */
 export interface Command<_Reply extends string = string> extends CommandFacts {
-  /** Returns the indexes of the key arguments, if a KeyRange cannot describe them. */
+  /**
+   * Returns the indexes of the key arguments, if a KeyRange cannot describe them. It must come from
+   * src/base/find-keys.ts, so that the codec can use it too.
+   */
   findKeys?(args: readonly string[]): number[];
   /**
    * The arguments that name the hash fields that the command reads or changes, if it uses no other

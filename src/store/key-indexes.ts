@@ -1,6 +1,7 @@
 // Finds the arguments of a command that are keys. Permissions, routing and notifications must agree
 // on them, so all use this file.
 
+import { rangeOf } from "../base/find-keys.ts";
 import { latin1 } from "../base/latin1.ts";
 import type { Command, KeyRange } from "./command.ts";
 
@@ -38,12 +39,3 @@ export function keyIndexes(
 /** A long first argument is a script or a key, whose text has no effect on the positions. */
 const textOf = (argument: Uint8Array, index: number): string =>
   index === 1 && argument.length > MAX_WORD_BYTES ? "" : latin1(argument);
-
-/** Returns the indexes that a range covers in a command with `length` arguments. */
-export function rangeOf({ first, last, step }: KeyRange, length: number): number[] {
-  if (first <= 0) return [];
-  const end = last < 0 ? length + last : Math.min(last, length - 1);
-  const indexes: number[] = [];
-  for (let i = first; i <= end; i += step) indexes.push(i);
-  return indexes;
-}

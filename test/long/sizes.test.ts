@@ -21,6 +21,7 @@ const BUDGETS = {
   "kernel.wasm": 129_000,
   "types.wasm": 77_000,
   "the codec in a browser": 31_000,
+  "the codec with key positions in a browser": 32_880,
   "the codec in a Worker": 33_700,
   "an edge node with collections": 70_100,
   "a node in a Durable Object": 750_000,
@@ -41,6 +42,7 @@ const DISK_BLOCK_BYTES = 4096;
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
 const CODEC = '{ loadCodec } from "ringlet/codec"';
+const KEY_POSITIONS = '{ keyPositions } from "ringlet/codec"';
 const EDGE_NODE = '{ createNode } from "ringlet/web"';
 const COLLECTIONS =
   '{ defineCell, defineList, defineMap, defineOnce, defineSet } from "ringlet/collections"';
@@ -60,6 +62,7 @@ const MEASURES: Record<Name, (context: TestContext) => number | Promise<number>>
   "kernel.wasm": () => builtSize("kernel.wasm"),
   "types.wasm": () => builtSize("types.wasm"),
   "the codec in a browser": () => pageSize([CODEC]),
+  "the codec with key positions in a browser": () => pageSize([CODEC, KEY_POSITIONS]),
   "the codec in a Worker": upload([CODEC], ["codec"]),
   "an edge node with collections": () => pageSize([EDGE_NODE, COLLECTIONS]),
   "a node in a Durable Object": upload([NODE], [...OBJECT_WASM, "kernel"]),

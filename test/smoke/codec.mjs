@@ -1,7 +1,7 @@
 // The smoke test of the installed `ringlet/codec`. It uses only plain JavaScript, so that one
 // module runs in every runtime. It is copied next to an installed package, together with the hash
 // vectors as `vectors.mjs`.
-import { CodecError, createAsyncCipher, DNODE_TYPE, loadCodec } from "ringlet/codec";
+import { CodecError, createAsyncCipher, DNODE_TYPE, keyPositions, loadCodec } from "ringlet/codec";
 import { vectors } from "./vectors.mjs";
 
 /** Runs all checks and returns their number. Throws at the first failure. */
@@ -35,6 +35,7 @@ export async function smoke() {
     ["requests in RESP", () => requests(codec)],
     ["replies in RESP 2 and 3", () => replies(codec)],
     ["streams that are split at every byte", () => streams(codec)],
+    ["the positions of keys", () => equal(keyPositions(["EVAL", "", "1", "a", "b"]), [3])],
     [
       "a protocol error",
       () => equal(codec.parseRequests(bytes("*-x\r\n")).error.code, "RESP_BAD_COUNT"),
@@ -190,6 +191,10 @@ function streams(codec) {
     equal(read(codec.requestReader(), "commands"), codec.parseRequests(input).commands);
     equal(read(codec.replyReader(), "values"), codec.parseReplies(input).values);
     equal(read(codec.textReplyReader(), "values"), [["SET", "€", "a"]]);
+    for (const reader of [codec.rawRequestReader(), codec.rawReplyReader()]) {
+      const [message] = read(reader, "messages");
+      equal([message.bytes, message.start, message.end], [input, 0, input.length]);
+    }
   }
 }
 

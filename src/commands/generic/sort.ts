@@ -1,8 +1,8 @@
 // SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE
 // destination]
 
+import { withTarget } from "../../base/find-keys.ts";
 import { type Command, ONE_KEY } from "../../store/command.ts";
-import { withTarget } from "../server-only/find-keys.ts";
 import { patternsOf } from "./sort-patterns.ts";
 import { sortElements } from "./sorting.ts";
 

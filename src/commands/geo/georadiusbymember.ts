@@ -1,7 +1,7 @@
 // GEORADIUSBYMEMBER key member radius unit [options]
 
+import { withTarget } from "../../base/find-keys.ts";
 import { type Command, ONE_KEY } from "../../store/command.ts";
-import { withTarget } from "../server-only/find-keys.ts";
 import { searchPlaces } from "./search.ts";
 
 export const georadiusbymember: Command = {

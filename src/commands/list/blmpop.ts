@@ -1,7 +1,7 @@
 // BLMPOP timeout numkeys key [key …] LEFT | RIGHT [COUNT count]
 
+import { counted } from "../../base/find-keys.ts";
 import { type Command, NO_KEYS } from "../../store/command.ts";
-import { counted } from "../server-only/find-keys.ts";
 import { popSeveralOrWait } from "../waiting.ts";
 import { lmpop } from "./lmpop.ts";
 

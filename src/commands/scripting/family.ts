@@ -1,7 +1,7 @@
 // Metadata and helpers shared by the commands that run scripts.
 
+import { counted } from "../../base/find-keys.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../../store/command.ts";
-import { counted } from "../server-only/find-keys.ts";
 import type { ScriptRunner } from "./script-runner.ts";
 
 /** A script may both read and write the keys that it declares. */

@@ -1,7 +1,7 @@
 // BZMPOP timeout numkeys key [key …] MIN | MAX [COUNT count]
 
+import { counted } from "../../base/find-keys.ts";
 import { type Command, NO_KEYS } from "../../store/command.ts";
-import { counted } from "../server-only/find-keys.ts";
 import { popSeveralOrWait } from "../waiting.ts";
 import { zmpop } from "./zmpop.ts";
 

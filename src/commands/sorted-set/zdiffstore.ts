@@ -1,7 +1,7 @@
 // ZDIFFSTORE destination numkeys key [key …]
 
+import { countedBehindTarget } from "../../base/find-keys.ts";
 import { type Command, ONE_KEY } from "../../store/command.ts";
-import { countedBehindTarget } from "../server-only/find-keys.ts";
 import { difference, storingOf } from "./operations.ts";
 
 export const zdiffstore: Command = {

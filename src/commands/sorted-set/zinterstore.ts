@@ -1,7 +1,7 @@
 // ZINTERSTORE destination numkeys key [key …] [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX | COUNT]
 
+import { countedBehindTarget } from "../../base/find-keys.ts";
 import { type Command, ONE_KEY } from "../../store/command.ts";
-import { countedBehindTarget } from "../server-only/find-keys.ts";
 import { intersection, storingOf } from "./operations.ts";
 
 export const zinterstore: Command<"integer"> = {

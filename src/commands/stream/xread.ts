@@ -1,10 +1,10 @@
 // XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key …] id [id …]
 
+import { ofStreams } from "../../base/find-keys.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../../store/command.ts";
 import type { LongReply } from "../../store/slices/steps.ts";
 import { withWords } from "../kernel-words.ts";
-import { ofStreams } from "../server-only/find-keys.ts";
 import {
   before,
   FIRST_ID,

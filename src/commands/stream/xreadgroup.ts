@@ -1,8 +1,8 @@
 // XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK]
 // STREAMS key [key …] id [id …]
 
+import { ofStreams } from "../../base/find-keys.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../../store/command.ts";
-import { ofStreams } from "../server-only/find-keys.ts";
 import { type Consumer, Group, PENDING_BYTES, type PendingEntry } from "./groups.ts";
 import { idleEntries } from "./idle-entries.ts";
 import { after, formatId, LAST_ID, readId, type StreamId, signAt } from "./ids.ts";

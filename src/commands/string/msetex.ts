@@ -1,5 +1,6 @@
 // MSETEX numkeys key value [key value ...] [NX | XX] [EX … | PX … | EXAT … | PXAT … | KEEPTTL]
 
+import { counted } from "../../base/find-keys.ts";
 import { listOf } from "../../base/list-of.ts";
 import { type Command, CommandError, NO_KEYS } from "../../store/command.ts";
 import { readExpiry, readInteger } from "../parse.ts";
@@ -21,11 +22,7 @@ export const msetex: Command = {
   since: "8.4.0",
   complexity: "O(N), N being the number of keys",
   summary: "Atomically sets multiple keys to strings. Options add an expiry or a condition.",
-  findKeys(args) {
-    const count = Number(args[1]);
-    if (!Number.isInteger(count) || count < 1 || 2 + 2 * count > args.length) return [];
-    return listOf(count, (i) => 2 + 2 * i);
-  },
+  findKeys: counted(1, 2),
   run(call) {
     const { args, database, reply } = call;
     const count = Number(readInteger(args, 1, invalidCount));

@@ -1,8 +1,8 @@
 // Caches command metadata from COMMAND INFO: whether a command exists, whether it writes, and where
 // its keys are.
 
+import { rangeOf } from "../../base/find-keys.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
-import { rangeOf } from "../../store/key-indexes.ts";
 import { type Command, nameOf } from "./read-commands.ts";
 import { errorOf, itemsOf, numberOf } from "./reply-values.ts";
 

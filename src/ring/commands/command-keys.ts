@@ -1,9 +1,10 @@
 // Finds the replica sets of a command's keys, and splits the command by replica set.
 
+import { rangeOf } from "../../base/find-keys.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { patternIndexes } from "../../commands/generic/sort-patterns.ts";
 import type { Command, RingFacts } from "../../store/command.ts";
-import { keyIndexes, rangeOf } from "../../store/key-indexes.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import { hashedPart } from "../placement/hash-tag.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";

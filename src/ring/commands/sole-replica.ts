@@ -2,10 +2,11 @@
 // their range is not moving. Commands on such keys run as on a standalone node, without a look, a
 // claim or frames. assembly/kernel/ring/coordinate/sole.ts does the same for the kernel's commands.
 
+import { rangeOf } from "../../base/find-keys.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type Command, runsScripts } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { keyIndexes, rangeOf } from "../../store/key-indexes.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import { runKernelOf } from "./batches/run-kernel.ts";

@@ -1,5 +1,7 @@
 // MIGRATE: parses the arguments and starts the transfer, which ../migration.ts implements.
 
+import { ofMigrate } from "../../base/find-keys.ts";
+import { listOf } from "../../base/list-of.ts";
 import { readInteger } from "../../commands/parse.ts";
 import type { LaterReply } from "../../engine/kernel-driver.ts";
 import type { ArgumentReader, Arguments } from "../../store/arguments.ts";
@@ -17,6 +19,7 @@ export const migrate: SessionCommand = {
     'host port <key | ""> destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key [key ...]]',
   flags: ["write", "movablekeys"],
   keys: { first: 3, last: 3, step: 1 },
+  findKeys: ofMigrate,
   group: "generic",
   since: "2.6.0",
   complexity: "O(N) where N is the total size of the values.",
@@ -63,14 +66,7 @@ async function answer(moved: ReturnType<Migrate>): LaterReply {
 
 /** Returns the indexes of the keys, without validating the other arguments. */
 function keysOf(args: ArgumentReader): number[] {
-  for (let at = 6; at < args.length; at++) {
-    const word = args.word(at);
-    if (word === "auth") at += 1;
-    else if (word === "auth2") at += 2;
-    else if (word === "keys")
-      return Array.from({ length: args.length - at - 1 }, (_, i) => at + 1 + i);
-  }
-  return [3];
+  return ofMigrate(listOf(args.length, (index) => args.text(index)));
 }
 
 function readMigration(args: Arguments, database: number): Migration {

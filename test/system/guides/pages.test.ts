@@ -1,7 +1,10 @@
 // Tests that the shell commands in the README and the docs work as described.
+import { writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { blocksOf, PageShell } from "../helpers/page-shell.ts";
 import { requireProgram } from "../helpers/programs.ts";
 import { until } from "../helpers/until.ts";
@@ -37,6 +40,39 @@ it.for([
   // The members of a cluster warn on standard error when one of them stops.
   const printed = await shell.program(text, "console.error = () => {};");
   expect(printed.trimEnd().split("\n")).toEqual(comments);
+});
+
+it("docs/library/codec.md: the proxy forwards commands and replies, and logs keys and errors", async () => {
+  const shell = new PageShell();
+  const [proxyPort, serverPort] = [await shell.port(8100), await shell.port(8102)];
+  const { text } = blocksOf("docs/library/codec.md", "Writing a proxy")[0]!;
+  const program = text.replace(
+    /\b810[02]\b/g,
+    (port) => `${port === "8100" ? proxyPort : serverPort}`,
+  );
+  writeFileSync(join(shell.folder, "proxy.mjs"), program);
+  await shell.start("npx ringlet serve --listen 127.0.0.1:8102");
+  const log = await shell.start("node proxy.mjs");
+  for (const port of [8102, 8100]) await shell.listens(port);
+
+  // The value spans several chunks in both directions.
+  const value = "*1\r\n$4\r\nPING\r\n".repeat(20_000);
+  const bulk = `$${value.length}\r\n${value}\r\n`;
+  const client = connect(proxyPort, "127.0.0.1");
+  onTestFinished(() => void client.destroy());
+  client.write(`*3\r\n$3\r\nSET\r\n$1\r\na\r\n${bulk}GET a\r\nDEL a b\r\nNEW\r\nQUIT\r\n`);
+  const error = "-ERR unknown command 'NEW', with args beginning with:";
+  expect(await textOf(client)).toBe(`+OK\r\n${bulk}:1\r\n${error} \r\n+OK\r\n`);
+  await expect
+    .poll(() => log().trimEnd().split("\n").sort())
+    .toEqual([
+      error,
+      "DEL [ 'a', 'b' ]",
+      "GET [ 'a' ]",
+      "NEW is unknown",
+      "QUIT []",
+      "SET [ 'a' ]",
+    ]);
 });
 
 it("docs/operations/bucket.md: the second run of a program continues from its bucket", async () => {

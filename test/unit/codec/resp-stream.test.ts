@@ -2,7 +2,9 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { describe, expect, it, vi } from "vitest";
+import type { RawMessage } from "../../../src/codec/resp-ranges.ts";
 import type { RespValue } from "../../../src/codec/resp-value.ts";
+import type { ReaderState } from "../../../src/codec/stream-reader.ts";
 import { breadth } from "../../breadth.ts";
 import { cutsOf } from "../../fuzz/cuts.ts";
 import { FuzzBuffer } from "../../fuzz/fuzz-buffer.ts";
@@ -72,7 +74,59 @@ const replies = (create: "replyReader" | "textReplyReader", convert: typeof asTe
   },
 });
 
+/**
+ * Returns the `read` function of a raw reader, whose values are what `parse` finds in the bytes of
+ * each message. The bytes must be those of the message's range in the stream.
+ */
+function checkingRanges<Message extends RawMessage>(
+  read: (chunk: Uint8Array) => ReaderState & { messages: Message[] },
+  parse: (message: Message) => { values: unknown[]; end: number },
+) {
+  let stream = Buffer.alloc(0);
+  let previousEnd = 0;
+  return (chunk: Uint8Array) => {
+    const result = read(chunk);
+    stream = Buffer.concat([stream, chunk]);
+    const values = result.messages.map((message) => {
+      const { bytes, start, end } = message;
+      const parsed = parse(message);
+      const isUnchanged = stream.subarray(start, end).equals(bytes);
+      const found = [isUnchanged, start >= previousEnd, parsed.values.length, parsed.end];
+      expectEqual(found, [true, true, 1, end - start], stream);
+      previousEnd = end;
+      return parsed.values[0];
+    });
+    return { ...result, values };
+  };
+}
+
+const rawRequests = (unauthenticated: boolean) => ({
+  ...requests(unauthenticated),
+  open(options = {}) {
+    const reader = codec.rawRequestReader(options);
+    return checkingRanges(
+      (chunk) => reader.read(chunk, { unauthenticated }),
+      ({ bytes, command }) => {
+        const { commands, consumed } = codec.parseRequests(bytes);
+        expectEqual(words(commands), words([command]), bytes);
+        return { values: words(commands), end: consumed };
+      },
+    );
+  },
+});
+
+const rawReplies = {
+  ...replies("replyReader", (value) => value),
+  open: (options = {}) =>
+    checkingRanges(codec.rawReplyReader(options).read, ({ bytes }) =>
+      structuredClone(codec.parseReplies(bytes)),
+    ),
+};
+
 const KINDS = {
+  "raw requests": rawRequests(false),
+  "raw unauthenticated requests": rawRequests(true),
+  "raw replies": rawReplies,
   requests: requests(false),
   "unauthenticated requests": requests(true),
   replies: replies("replyReader", (value) => value),
@@ -169,25 +223,28 @@ describe.each(Object.entries(KINDS))("a reader of %s", (_, kind) => {
   });
 });
 
-describe.each(["requestReader", "replyReader"] as const)("%s", (create) => {
-  it.each([
-    ["a large value", [new Uint8Array(2_000_000)]],
-    ["many values", Array(20_000).fill(new Uint8Array(100))],
-  ])("copies each byte of %s only a few times", (_, args) => {
-    const input = codec.writeRequest(args);
-    const reader = codec[create]();
-    const set = vi.spyOn(Uint8Array.prototype as { set(bytes: Uint8Array): void }, "set");
-    let status = "";
-    for (let at = 0; at < input.length; at += 8192) {
-      status = reader.read(input.subarray(at, at + 8192)).status;
-    }
-    const copied = set.mock.calls.reduce((sum, [bytes]) => sum + bytes.length, 0);
-    set.mockRestore();
-    expect(status).toBe("complete");
-    expect(copied).toBeGreaterThan(input.length);
-    expect(copied).toBeLessThan(8 * input.length);
-  });
-});
+describe.each(["requestReader", "replyReader", "rawRequestReader", "rawReplyReader"] as const)(
+  "%s",
+  (create) => {
+    it.each([
+      ["a large value", [new Uint8Array(2_000_000)]],
+      ["many values", Array(20_000).fill(new Uint8Array(100))],
+    ])("copies each byte of %s only a few times", (_, args) => {
+      const input = codec.writeRequest(args);
+      const reader = codec[create]();
+      const set = vi.spyOn(Uint8Array.prototype as { set(bytes: Uint8Array): void }, "set");
+      let status = "";
+      for (let at = 0; at < input.length; at += 8192) {
+        status = reader.read(input.subarray(at, at + 8192)).status;
+      }
+      const copied = set.mock.calls.reduce((sum, [bytes]) => sum + bytes.length, 0);
+      set.mockRestore();
+      expect(status).toBe("complete");
+      expect(copied).toBeGreaterThan(input.length);
+      expect(copied).toBeLessThan(8 * input.length);
+    });
+  },
+);
 
 describe("requestReader", () => {
   it("reserves no memory for a length that is only declared", () => {
@@ -214,6 +271,14 @@ describe("requestReader", () => {
     expect(first.error?.code).toBe("RESP_UNAUTHENTICATED_COUNT");
     const { commands, status } = reader.read(new Uint8Array());
     expect([commands.length, commands[0]!.length, status]).toEqual([21, 11, "complete"]);
+  });
+
+  it("counts raw ranges across empty commands, and after a pipelined AUTH", () => {
+    const reader = codec.rawRequestReader();
+    const input = bytesOf(`\r\n*0\r\nAUTH "a b"\n \r\n*11\r\n${bulk("a").repeat(11)}`);
+    const results = [reader.read(input, { unauthenticated: true }), reader.read(new Uint8Array())];
+    const ranges = results.map(({ messages }) => messages.map(({ start, end }) => [start, end]));
+    expect(ranges).toEqual([[[6, 17]], [[20, input.length]]]);
   });
 
   it("does not continue once it has dropped a chunk", () => {

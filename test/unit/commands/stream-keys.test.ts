@@ -1,6 +1,6 @@
 // Routing, permissions and the kernel must find the same keys in XREAD and XREADGROUP.
 import { expect, it } from "vitest";
-import { ofStreams } from "../../../src/commands/server-only/find-keys.ts";
+import { ofStreams } from "../../../src/base/find-keys.ts";
 
 it.each([
   "XREAD COUNT 1 BLOCK 0 STREAMS key 0",

@@ -143,6 +143,10 @@ describe("COMMAND", () => {
       ["watch", "a", "b"],
       ["a", "b"],
     ],
+    [
+      ["migrate", "host", "1", "", "0", "0", "AUTH", "keys", "KEYS", "a", "b"],
+      ["a", "b"],
+    ],
   ])("GETKEYS finds the keys of %j", (words, keys) => {
     expect(new TestNode().connect().run("COMMAND", "GETKEYS", ...words)).toEqual(keys);
   });

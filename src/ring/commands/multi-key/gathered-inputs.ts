@@ -15,9 +15,9 @@
  */
 
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
+import { counted } from "../../../base/find-keys.ts";
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { runWords } from "../../../commands/kernel-words.ts";
-import { counted } from "../../../commands/server-only/find-keys.ts";
 import { type Call, type Command, NO_KEYS } from "../../../store/command.ts";
 import { Elements } from "../../../store/elements.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";

@@ -57,13 +57,14 @@ const START = 2;
 function findKeys({ host, args }: SessionCall): { row: CommandRow; keys: readonly number[] } {
   const row = host.table.findFrom(args, START);
   if (row === undefined) throw new CommandError("ERR Invalid command specified");
-  const { facts, findKeys: movable } = row;
+  const { facts } = row;
+  const movable = row.findKeys ?? row.session?.findKeys;
   if (facts.keys.first === 0 && movable === undefined) throw noKeys();
   const length = args.length - START;
   if (!fitsArity(facts, length)) {
     throw new CommandError("ERR Invalid number of arguments specified for command");
   }
-  const keys = keyIndexesOf(row, args, START);
+  const keys = keyIndexesOf({ ...row, findKeys: movable }, args, START);
   if (keys.length === 0) throw noKeys();
   return { row, keys };
 }
