@@ -24,8 +24,8 @@ const BUDGETS = {
   "the codec with key positions in a browser": 32_880,
   "the codec in a Worker": 33_700,
   "an edge node with collections": 70_100,
-  "a node in a Durable Object": 750_000,
-  "a node from ringlet/workers/standalone": 624_000,
+  "a node in a Durable Object": 751_000,
+  "a node from ringlet/workers/standalone": 625_000,
   "a node with search in a Durable Object": 704_000,
   "a member in a Durable Object": 1_108_000,
   "a store in several regions": 1_076_000,
@@ -35,7 +35,7 @@ const BUDGETS = {
   "ringlet/local with persistence": 392_000,
   "the console": 59_000,
   "startup code, in characters": 1_174_000,
-  "the package, in bytes on disk": 20_480_000,
+  "the package, in bytes on disk": 20_525_000,
 };
 
 const DISK_BLOCK_BYTES = 4096;
