@@ -176,11 +176,11 @@ describe("selectors", () => {
   const RULES = "~* +@all db=1 (~public:* +@read +select db=2)";
 
   it("apply in their own databases on the kernel's fast path", async () => {
-    const client = await (await withUser(RULES)).login();
-    const lines = "GET k,SELECT 1,INCR k,SELECT 2,INCR k,GET k,STRLEN public:k,SELECT 1,INCR k";
+    const client = await (await withUser(RULES.replace("db=1", "db=0,1"))).login();
+    const lines = "DEL k,SELECT 1,INCR k,SELECT 2,INCR k,GET k,STRLEN public:k,SELECT 1,INCR k";
     client.send(...lines.split(",").map((line) => line.split(" ")));
     expect(client.take().match(/^\S+/gm)!.join(" ")).toBe(
-      "-NOPERM +OK :1 +OK -NOPERM -NOPERM :0 +OK :2",
+      ":0 +OK :1 +OK -NOPERM -NOPERM :0 +OK :2",
     );
   });
 
