@@ -36,6 +36,8 @@ export interface GroupView {
    * leader.
    */
   readonly outageReason: string | undefined;
+  /** Each of these is called periodically during an outage. */
+  readonly outageListeners: Set<() => void>;
   /** Calls `listener` when the leader changes or is lost. Returns a function that unsubscribes. */
   onLeader(listener: () => void): () => void;
   readonly status: GroupStatus | undefined;

@@ -74,6 +74,12 @@ export type Scope = Pick<PageFacts, "path" | "database" | "prefixes" | "subject"
 export interface LedgerParts {
   readonly store: PageStore;
   readonly newId: () => string;
+  /** Returns the result of applying changed elements to the image of a key. */
+  readonly patch: (
+    key: string,
+    image: Uint8Array | undefined,
+    patch: Uint8Array,
+  ) => ConfirmedKey | undefined;
   /** These three report the committed changes of any tab. `changed` ends a group of reports. */
   readonly keyChanged: (key: string) => void;
   readonly writeChanged: (position: number, write: StoredWrite | undefined) => void;
@@ -112,6 +118,7 @@ export class Ledger {
    * sent next, which saves a transaction for each write.
    */
   sender: string | undefined;
+  readonly patch: LedgerParts["patch"];
   readonly #parts: LedgerParts;
   readonly #records: SharedRecords;
   #facts: PageFacts | undefined;
@@ -119,6 +126,7 @@ export class Ledger {
 
   constructor(parts: LedgerParts) {
     this.#parts = parts;
+    this.patch = parts.patch;
     this.#records = new SharedRecords({ ...parts, changed: (changes) => this.#take(changes) });
   }
 

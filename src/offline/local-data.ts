@@ -48,6 +48,7 @@ export class LocalData {
     this.#parts = parts;
     this.ledger = new Ledger({
       ...parts,
+      patch: (key, image, patch) => this.view.patch(key, image, patch),
       keyChanged: (key) => this.view.invalidate(key),
       writeChanged: (position, write) => this.#writeChanged(position, write),
     });

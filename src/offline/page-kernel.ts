@@ -4,10 +4,12 @@ import { RespWriter } from "../codec/resp-writer.ts";
 import { errorText } from "../engine/error-text.ts";
 import { runCommand } from "../engine/run-command.ts";
 import { Arguments } from "../store/arguments.ts";
-import { putImage } from "../store/changes/key-image.ts";
+import { encodeDigests, patchableDigestOf } from "../store/changes/key-digests.ts";
+import { imageOf, putImage } from "../store/changes/key-image.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { PageCommand } from "./commands.ts";
+import type { ConfirmedKey } from "./ledger.ts";
 
 const PAGE_BYTES = 65536;
 /** The limit for the kernel's memory. It stops a command such as SETRANGE from ending the tab. */
@@ -66,6 +68,28 @@ export class PageKernel {
   /** Replaces a key with an image, or deletes the key if the image is undefined. */
   put(key: string, image: Uint8Array | undefined): void {
     putImage(this.#store, this.#store.databases[0]!, fromLatin1(key), image);
+  }
+
+  /**
+   * Returns the result of applying a patch to an image, or undefined if no element is left. It uses a
+   * spare database and changes the time, so call setNow() afterwards. Throws OutOfMemory or BAD_FRAME.
+   */
+  patch(key: string, image: Uint8Array | undefined, patch: Uint8Array): ConfirmedKey | undefined {
+    const store = this.#store;
+    const database = store.databases[1]!;
+    const name = fromLatin1(key);
+    // Only the server deletes confirmed keys and fields.
+    store.setNow(1);
+    try {
+      putImage(store, database, name, image);
+      putImage(store, database, name, patch);
+      const entry = database.peek(store.place(name));
+      if (entry === 0) return undefined;
+      const digest = latin1(encodeDigests([patchableDigestOf(store, database, entry)]));
+      return { image: imageOf(store, database, entry), digest };
+    } finally {
+      putImage(store, database, name, undefined);
+    }
   }
 
   /** Returns the time at which a key expires, or 0 if it does not exist or has no expiry. */

@@ -10,11 +10,13 @@ import type { CommandArgument, PipelinedClient } from "../client/pipelined-clien
 import { plainReply, replyError } from "../client/plain-reply.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { Backoff } from "../link/backoff.ts";
+import { isPatch } from "../store/changes/key-image.ts";
 import {
   DIGEST_BYTES,
   MAX_PAGE_KEYS,
   SYNC_ERROR,
   SYNC_TOPIC,
+  TAKES_PATCHES,
 } from "../store/changes/sync-protocol.ts";
 import { type ConfirmedKey, type Ledger, lastSendable } from "./ledger.ts";
 import { deviceForgotten, otherUser, plainError } from "./page-errors.ts";
@@ -33,6 +35,12 @@ export interface SessionParts extends Pick<PagePlatform, "runtime"> {
 
 /** The delays before writes are sent again after a temporary error, in ms. */
 const RESEND_MS = { reconnectMinMs: 250, reconnectMaxMs: 10_000 } as const;
+/**
+ * A patch makes the page rewrite its whole key. The page delays its acknowledgement to stay below
+ * this rate, so that a large collection that changes all the time does not keep the tab busy.
+ */
+const REWRITTEN_BYTES_PER_MS = 4 * 1024;
+const MIN_PAUSE_MS = 50;
 
 export class Session {
   readonly #parts: SessionParts;
@@ -49,6 +57,9 @@ export class Session {
   #resend: Timer | undefined;
   #writeError: RingletError | undefined;
   #isMarking = false;
+  /** The size of the keys that the open commit has patched, and the delayed acknowledgement. */
+  #rewrittenBytes = 0;
+  #pause: Timer | undefined;
 
   constructor(parts: SessionParts) {
     this.#parts = parts;
@@ -56,6 +67,7 @@ export class Session {
       pushed: (items) => this.#pushed(items),
       ended: () => {
         this.#resend?.cancel();
+        this.#pause?.cancel();
         if (parts.ledger.sender === parts.id) parts.ledger.sender = undefined;
       },
     });
@@ -111,7 +123,10 @@ export class Session {
     const { ledger, maxBytes } = this.#parts;
     const { device, isRegistered, base, confirmed, prefixes } = ledger.facts;
     const byDigest = new Map(Array.from(ledger.keys, ([key, { digest }]) => [digest, key]));
-    const digests = fromLatin1([...byDigest.keys()].join(""));
+    // A server without patches counts the mark as a key, and would refuse a page that is at the limit.
+    const mark = byDigest.size === MAX_PAGE_KEYS ? "" : TAKES_PATCHES;
+    const digests = fromLatin1(mark + [...byDigest.keys()].join(""));
+    this.#pause?.cancel();
     const from = isRegistered ? confirmed - base : "NEW";
     this.#send(
       ["RINGLET", "SYNC", device, from, maxBytes, digests, ...prefixes.map(fromLatin1)],
@@ -128,7 +143,8 @@ export class Session {
     const clockOffset = time - runtime.now();
     const keys = new Map<string, undefined>();
     for (let at = 0; at < outdated.length; at += DIGEST_BYTES) {
-      keys.set(byDigest.get(latin1(outdated, at, DIGEST_BYTES))!, undefined);
+      const key = byDigest.get(latin1(outdated, at, DIGEST_BYTES));
+      if (key !== undefined) keys.set(key, undefined);
     }
     this.#keys = keys;
     this.#isOnline = false;
@@ -171,10 +187,12 @@ export class Session {
       this.resync();
       return;
     }
-    for (let at = 0; at < changed.length; at += 3) {
-      const image = changed[at + 2];
-      const value = image ? { image, digest: latin1(changed[at + 1]!) } : undefined;
-      keys.set(latin1(changed[at]!), value);
+    try {
+      this.#collect(keys, changed);
+    } catch (error) {
+      // The next connection compares the digests again.
+      this.#parts.client.fail(asRingletError(error));
+      return;
     }
     if (itemText(kind) === "keys") {
       this.#acknowledge();
@@ -187,10 +205,13 @@ export class Session {
       const error = plainError(replyError(itemText(failures[at + 1])));
       rejected.set(failures[at], { error, succeeded: failures[at + 2] });
     }
+    const pauseMs = this.#rewrittenBytes / REWRITTEN_BYTES_PER_MS;
+    this.#rewrittenBytes = 0;
     this.#keys = new Map();
     this.#step(async () => {
       await ledger.commit(id, { keys, applied, rejected, clockOffset });
-      this.#acknowledge();
+      if (pauseMs < MIN_PAUSE_MS) this.#acknowledge();
+      else this.#pause = runtime.after(pauseMs, () => this.#acknowledge());
       if (!this.#isOnline) {
         this.#isOnline = true;
         this.#report();
@@ -199,6 +220,22 @@ export class Session {
         this.resync();
       }
     });
+  }
+
+  /** Adds the keys of a push to those of the next commit. Throws if a patch cannot be applied. */
+  #collect(keys: Map<string, ConfirmedKey | undefined>, changed: (Uint8Array | null)[]): void {
+    const { ledger } = this.#parts;
+    for (let at = 0; at < changed.length; at += 3) {
+      const key = latin1(changed[at]!);
+      const image = changed[at + 2];
+      if (!image) keys.set(key, undefined);
+      else if (!isPatch(image)) keys.set(key, { image, digest: latin1(changed[at + 1]!) });
+      else {
+        const before = (keys.has(key) ? keys : ledger.keys).get(key)?.image;
+        keys.set(key, ledger.patch(key, before, image));
+        this.#rewrittenBytes += before?.length ?? 0;
+      }
+    }
   }
 
   #sendWrite(position: number): void {

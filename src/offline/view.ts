@@ -7,6 +7,7 @@
  * several keys makes all of them affected.
  */
 import type { PageCommand } from "./commands.ts";
+import type { ConfirmedKey } from "./ledger.ts";
 import { PageKernel } from "./page-kernel.ts";
 import type { PagePlatform } from "./platform.ts";
 
@@ -62,6 +63,11 @@ export class View {
   /** Runs a command. Returns its RESP3 reply, which is valid until the next call. */
   run(command: PageCommand): Uint8Array {
     return this.#kernel.run(command);
+  }
+
+  /** See PageKernel.patch(). The view does not change. */
+  patch(key: string, image: Uint8Array | undefined, patch: Uint8Array): ConfirmedKey | undefined {
+    return this.#kernel.patch(key, image, patch);
   }
 
   /** Adds a write whose commands have just been passed to run(). */

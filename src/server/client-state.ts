@@ -140,6 +140,8 @@ export class ClientState implements Client {
   followed: FollowedMachines | undefined;
   /** The pushes to an offline page (RINGLET SYNC), if any. */
   pageFeed: PageFeed | undefined;
+  /** The memory of the prefix feeds of an offline page or a replica. */
+  feedBytes = 0;
   /** The client's Pub/Sub subscriptions. Created on first use. */
   subscriber: Subscriber | undefined;
   /** The state of CLIENT TRACKING. Undefined while tracking is off. */
@@ -235,12 +237,12 @@ export class ClientState implements Client {
     return this.transaction?.memoryBytes ?? this.queuedInProxyBytes;
   }
 
-  /** The estimated memory of the names, subscriptions, watched keys and tracked prefixes. */
+  /** The estimated memory of the names, subscriptions, watched keys, tracked prefixes and feeds. */
   get stateBytes(): number {
     const names = this.name.length + this.library.length + this.libraryVersion.length;
     const watched = (this.watchedInProxy ?? this.#watched)?.memoryBytes ?? 0;
     const followed = (this.subscriber?.bytes ?? 0) + (this.tracker?.prefixBytes ?? 0);
-    return names + watched + followed + this.#lastingBytes + this.#blockedBytes;
+    return names + watched + followed + this.feedBytes + this.#lastingBytes + this.#blockedBytes;
   }
 
   /** The watched keys for INFO. Unlike `watched`, this allocates nothing for the connection. */

@@ -34,6 +34,7 @@ import type { Channels } from "./messages/channels.ts";
 import type { Migrate } from "./migration.ts";
 import type { Monitors } from "./monitors.ts";
 import type { EventLoopTotals } from "./node-activity.ts";
+import type { FeedSources } from "./offline/feed-sources.ts";
 import type { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
 import type { ClusterMembers, MembersNews } from "./pushes/members-news.ts";
@@ -100,6 +101,8 @@ export interface CommandHost {
   readonly pause: Pause;
   /** Schedules long commands in time slices. */
   readonly slicer: Slicer;
+  /** The changes and scans that offline pages and replicas share. */
+  readonly feedSources: FeedSources;
   /** Restricts client commands during maintenance. */
   readonly state: ServingState;
   /** Maps each database to its keyspace. */

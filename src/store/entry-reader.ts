@@ -132,6 +132,13 @@ export class EntryReader {
     return stampTime(this.store, entry);
   }
 
+  /** Returns true if the entry is a list whose elements have numbers (assembly/kernel/types/lists.ts). */
+  isLargeList(entry: Entry): boolean {
+    if (!this.isObject(entry)) return false;
+    const first = this.store.memory.bytes[this.valuePointer(entry)]!;
+    return (first & (COLLECTION.kindMask | COLLECTION.large)) === (KIND.list | COLLECTION.large);
+  }
+
   /** Returns true if the entry is a hash with expiring fields. */
   hasExpiringFields(entry: Entry): boolean {
     const { memory } = this.store;

@@ -67,9 +67,9 @@ const CONTROLS: Record<string, Control> = {
     checker: "lost",
   },
   "the server does not report keys that were deleted meanwhile": {
-    file: "server/offline/catch-up.ts",
-    from: "[...unmatched]",
-    to: "[]",
+    file: "server/offline/digest-set.ts",
+    from: "this.#isMatched[at] === 0",
+    to: "false",
     faults: ["no network"],
     checker: "atomic",
     seed: 2,

@@ -1,5 +1,4 @@
 /** Sends the keys of a prefix feed to an offline page, with the number of its device's last write. */
-import type { Timer } from "../../base/runtime.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import { type Device, devicesOf } from "../../store/changes/devices.ts";
 import type { FeedKey } from "../../store/changes/key-batch.ts";
@@ -15,6 +14,8 @@ export interface SavedFeed extends FeedShare {
   readonly device: string;
   /** The last write whose outcome the page has been sent. */
   readonly reported: number;
+  /** True if the page takes the changed elements of a large collection instead of its image. */
+  readonly takesPatches?: boolean | undefined;
   /** "ready": the page waits for a push. "stale": the next acknowledgement gets a resync. */
   readonly state: "ready" | "stale";
 }
@@ -26,8 +27,8 @@ interface PageSession extends FeedSession {
   pageFeed: PageFeed | undefined;
 }
 
-/** The interval at which the feed of a strict database checks for an outage, in ms. */
-const OUTAGE_CHECK_MS = 2000;
+/** The minimum time between two commits that confirm no write of the page, in ms. */
+const PACE_MS = 50;
 
 export class PageFeed {
   readonly #host: FeedHost;
@@ -40,7 +41,8 @@ export class PageFeed {
   readonly #feed: PrefixFeed;
   readonly #unwatch: () => void;
   readonly #leaveClient: () => void;
-  readonly #outageCheck: Timer | undefined;
+  readonly #leaveGroup: () => void;
+  readonly #takesPatches: boolean | undefined;
   #reported: number;
   /** True if the page has acknowledged the last push. */
   #isAwaited = false;
@@ -49,7 +51,7 @@ export class PageFeed {
   constructor(
     host: FeedHost,
     session: PageSession,
-    { database, prefixes, maxBytes, device, reported }: Omit<SavedFeed, "state">,
+    { database, prefixes, maxBytes, device, reported, takesPatches }: Omit<SavedFeed, "state">,
   ) {
     const { store, group } = host.keyspaces.of(database);
     this.#host = host;
@@ -60,8 +62,10 @@ export class PageFeed {
     this.#share = { database, prefixes, maxBytes };
     this.#device = device;
     this.#reported = reported;
+    this.#takesPatches = takesPatches;
     this.#feed = new PrefixFeed(host, session, this.#share, {
-      paceMs: 0,
+      paceMs: PACE_MS,
+      needsWholeKeys: takesPatches !== true,
       needsDigests: true,
       isAllowed: () => this.#isAllowed && this.#record !== undefined,
       hasNews: () => this.applied !== this.#reported,
@@ -72,11 +76,9 @@ export class PageFeed {
     this.#unwatch = devicesOf(this.#store).watch(device, () => this.#feed.wake());
     this.#leaveClient = this.#client.addPusher({ drained: () => {}, closed: () => this.stop() });
     // A member that is cut off still answers pings, so its page would not notice the missing pushes.
-    this.#outageCheck =
-      group &&
-      host.runtime.every(OUTAGE_CHECK_MS, () => {
-        if (group.outageReason !== undefined) this.#invalidate();
-      });
+    const onOutage = () => this.#invalidate();
+    group?.outageListeners.add(onOutage);
+    this.#leaveGroup = () => group?.outageListeners.delete(onOutage);
     session.pageFeed?.stop();
     session.pageFeed = this;
   }
@@ -103,7 +105,8 @@ export class PageFeed {
     // Keys may change before the page acknowledges, and their names would not be saved.
     const state = this.#isAwaited && this.#isAllowed && this.#feed.isActive ? "ready" : "stale";
     if (state === "stale" && this.#isAwaited) return undefined;
-    return { ...this.#share, device: this.#device, reported: this.#reported, state };
+    const page = { device: this.#device, takesPatches: this.#takesPatches };
+    return { ...this.#share, ...page, reported: this.#reported, state };
   }
 
   /** The number of sources of pushes that this feed has registered with its client. */
@@ -144,7 +147,7 @@ export class PageFeed {
   #invalidate(): void {
     this.#feed.stop();
     this.#unwatch();
-    this.#outageCheck?.cancel();
+    this.#leaveGroup();
     if (!this.#isAwaited) return;
     this.stop();
     this.#client.push((push) => writeHead(push, "resync", 2));

@@ -2,36 +2,46 @@
  * Sends the keys under some prefixes, and then their changes, to one receiver: an offline page or a
  * replica. KeyCopy (src/store/changes/key-copy.ts) is the other side.
  *
- * The feed stores only the names of changed keys, and reads their values when it sends them. A key
- * that changes many times is therefore sent once, and a receiver that does not acknowledge a push
- * costs only a bounded set of names.
+ * The feed stores the names of changed keys, and reads their values when it sends them. A key that
+ * changes many times is therefore sent once. Of a large collection, it stores and sends the changed
+ * elements instead. A receiver that does not acknowledge a push costs a bounded amount of memory.
  */
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import type { Timer } from "../../base/runtime.ts";
-import type { Keyspace } from "../../engine/keyspace.ts";
-import { readChange } from "../../store/changes/change.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
+import type { Runtime, Timer } from "../../base/runtime.ts";
+import type { FollowedKeys } from "../../store/changes/followers.ts";
 import type { FeedKey } from "../../store/changes/key-batch.ts";
-import { digestOf, sizeOf } from "../../store/changes/key-digests.ts";
+import { digestOf, patchableDigestOf, sizeOf } from "../../store/changes/key-digests.ts";
 import { imageOf } from "../../store/changes/key-image.ts";
-import { ChangeReader } from "../../store/changes/reader.ts";
+import { joinPatches } from "../../store/changes/key-patch.ts";
+import { CommandError } from "../../store/command.ts";
+import type { Database, Entry } from "../../store/database.ts";
 import { withoutCeiling } from "../../store/disk/ceiling.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
+import type { Slicer } from "../../store/slices/slicer.ts";
 import type { PushedClient } from "../pushes/pushes.ts";
-import { type FeedShare, findDifferences, type ScanHost } from "./catch-up.ts";
+import { Comparison, type FeedShare } from "./catch-up.ts";
+import { ChangedKeys } from "./changed-keys.ts";
+import { type FedKeyspace, type FeedSources, whileUnsettled } from "./feed-sources.ts";
 
 export type { FeedShare } from "./catch-up.ts";
 
-type FedKeyspace = Pick<Keyspace, "changes" | "store" | "group" | "machine">;
-
 /** The parts of the node that a feed uses. A CommandHost has them. */
-export interface FeedHost extends ScanHost {
-  readonly clients: { get(id: number): PushedClient | undefined };
+export interface FeedHost {
+  readonly runtime: Runtime;
+  readonly slicer: Slicer;
+  readonly feedSources: FeedSources;
+  readonly clients: {
+    get(id: number): PushedClient | undefined;
+    readonly budget?: { admitsState(bytes: number): boolean } | undefined;
+  };
   readonly keyspaces: { of(database: number): FedKeyspace };
 }
 
 /** The parts of the connection's state that a feed uses. A ClientState has them. */
 export interface FeedSession {
   readonly id: number;
+  /** The feed adds its memory to this number, which counts in the account of the clients. */
+  feedBytes: number;
 }
 
 /** The instant at which a receiver's keys equal those of the server. */
@@ -48,7 +58,7 @@ export interface FeedPosition {
  * Why a feed has ended. The receiver needs a new feed, and a new catch-up.
  *
  * - "flushed": the database was flushed.
- * - "gap": changes were lost, or more keys changed than the feed stores for one receiver.
+ * - "gap": changes were lost, or more keys changed than the feed or the clients' budget can store.
  * - "replaced": the member has replaced its table, for example with a snapshot.
  * - "forbidden": FeedReceiver.isAllowed() returned false.
  * - "tooLarge": the keys of one push exceed FeedShare.maxBytes.
@@ -57,10 +67,12 @@ export type FeedEnd = "flushed" | "gap" | "replaced" | "forbidden" | "tooLarge";
 
 /** Writes the messages of a feed to the connection. The feed calls it only between two commands. */
 export interface FeedReceiver {
-  /** The minimum time between two commits, in ms. PrefixFeed.flush() ignores it. */
+  /** The minimum time between two commits, in ms. PrefixFeed.flush() and hasNews() override it. */
   readonly paceMs: number;
   /** True if each key must have its digest. A KeyCopy computes the digests itself. */
   readonly needsDigests?: boolean;
+  /** True if the receiver cannot apply patches (key-patch.ts). A KeyCopy can. */
+  readonly needsWholeKeys?: boolean;
   /** Called before each push and by flush(). False ends the feed. */
   isAllowed(): boolean;
   /** Returns true if a commit is due although no key has changed. See PrefixFeed.wake(). */
@@ -76,9 +88,11 @@ export interface FeedReceiver {
 /** The size after which a push ends, and the size that a key is counted with besides its data. */
 const PART_BYTES = 256 * 1024;
 const KEY_BYTES = 64;
-/** The number of changed keys, and the size of their names, above which the feed ends. */
-const MAX_CHANGED_KEYS = 10_000;
-const MAX_CHANGED_BYTES = 1024 * 1024;
+/** The estimated memory of a prefix besides its bytes, and the number of copies of those. */
+const PREFIX_BYTES = 350;
+const PREFIX_COPIES = 3;
+/** A feed asks the clients' budget each time that its memory has grown by this much. */
+const BUDGET_STEP_BYTES = 64 * 1024;
 /** The rate at which changes are sent to one receiver, and how long an unused allowance lasts. */
 const BYTES_PER_MS = 1024;
 const BURST_MS = 1000;
@@ -95,20 +109,26 @@ export class PrefixFeed {
   readonly #store: EmbeddedStore;
   readonly #share: FeedShare;
   readonly #receiver: FeedReceiver;
+  readonly #session: FeedSession;
+  readonly #keys: FollowedKeys;
   readonly #leaveClient: () => void;
-  /** Undefined once the feed has ended or stopped. */
-  #reader: ChangeReader | undefined;
+  readonly #leaveChanges: () => void;
   /** The keys that the catch-up has found and that have not been sent yet. */
   #missing: string[] = [];
-  /** The keys that have changed since they were sent, oldest first, and the size of the names. */
-  readonly #changed = new Set<string>();
-  #changedBytes = 0;
+  readonly #changed = new ChangedKeys();
+  /** The memory of the prefixes and of the catch-up. */
+  readonly #prefixBytes: number;
+  #catchUpBytes = 0;
+  /** The memory that the session counts for this feed, and how much of it the budget has allowed. */
+  #countedBytes = 0;
+  #admittedBytes = 0;
+  #isActive = true;
   /** How many more changed keys the open commit may send in parts. Undefined if none is open. */
   #keysInParts: number | undefined;
   #commits = 0;
-  #isScanning = false;
-  /** True from catchUp() to the first commit, which is not rate limited. */
-  #isFirst = false;
+  #isScanning = true;
+  /** True until the first commit, which is not rate limited. */
+  #isFirst = true;
   /** True if the receiver has acknowledged the last push. */
   #isAwaited = false;
   #isScheduled = false;
@@ -129,16 +149,23 @@ export class PrefixFeed {
     this.#store = this.#keyspace.store!;
     this.#share = share;
     this.#receiver = receiver;
-    const { changes } = this.#keyspace;
-    const followed = { database, keys: [], prefixes: prefixes.map((one) => fromLatin1(one)) };
-    this.#reader = new ChangeReader(changes, [followed], { from: undefined }, () => this.#read());
+    this.#session = session;
+    const followed = withoutCovered(prefixes).map((one) => fromLatin1(one));
+    this.#keys = { database, keys: [], prefixes: followed };
+    this.#leaveChanges = host.feedSources.follow(this.#keyspace, this.#keys, {
+      changed: (name, patch) => this.#noteChanged(name, patch),
+      interrupted: (reason) => this.#end(this.#isReplaced ? "replaced" : reason),
+    });
+    const sizes = prefixes.map(({ length }) => PREFIX_BYTES + PREFIX_COPIES * length);
+    this.#prefixBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
+    this.#count();
     const client = host.clients.get(session.id)!;
     this.#leaveClient = client.addPusher({ drained: () => {}, closed: () => this.stop() });
   }
 
   /** False once the feed has ended or stopped. */
   get isActive(): boolean {
-    return this.#reader !== undefined;
+    return this.#isActive;
   }
 
   /** True if no push is due. */
@@ -155,19 +182,29 @@ export class PrefixFeed {
    * Compares the receiver's digests with the database in time slices, and queues the keys that
    * differ. Nothing is pushed before the next turn after it resolves, so the caller can send the
    * result first. Resolves to the digests that match no key, or to no digests if the feed is no
-   * longer active. Rejects with CommandError TOOLARGE, and stops the feed.
+   * longer active. Rejects with CommandError TOOLARGE or OOM, and stops the feed.
    */
   async catchUp(digests: Uint8Array): Promise<Uint8Array> {
-    this.#isFirst = true;
-    this.#isScanning = true;
-    const isWanted = () => this.isActive;
+    const comparison: Comparison = new Comparison({
+      keys: this.#keys,
+      maxBytes: this.#share.maxBytes,
+      digests,
+      takesPatches: this.#receiver.needsWholeKeys !== true,
+      isWanted: () => {
+        if (this.isActive) this.#requireBudget(comparison.digests.bytes + comparison.missingBytes);
+        return this.isActive;
+      },
+    });
     try {
-      const found = await findDifferences(this.#host, this.#store, this.#share, digests, isWanted);
+      this.#requireBudget(comparison.digests.bytes);
+      this.#host.feedSources.compare(this.#keyspace, this.#store, comparison);
+      await comparison.done;
       if (!this.isActive) return new Uint8Array(0);
-      this.#missing = found.keys;
+      this.#requireBudget(comparison.missingBytes);
+      this.#missing = comparison.missing;
       this.#isScanning = false;
       if (this.#isAwaited) this.#sendAfter(0);
-      return found.obsolete;
+      return comparison.digests.unmatched();
     } catch (error) {
       this.stop();
       throw error;
@@ -176,31 +213,21 @@ export class PrefixFeed {
 
   /** Replaces catchUp() for a receiver that has all keys and waits for a push. It sends nothing. */
   resume(): void {
+    this.#isScanning = false;
+    this.#isFirst = false;
     this.#isAwaited = true;
   }
 
   /** Allows the next push. */
   acknowledge(): void {
     this.#isAwaited = true;
-    this.wake();
+    this.#schedule();
   }
 
   /** Sends the next push soon, if one is due and allowed. Call it when hasNews() becomes true. */
   wake(): void {
-    if (!this.#isAwaited || !this.isIdle || this.#isScanning || !this.isActive) return;
-    this.#isScheduled = true;
-    this.#host.runtime.endOfTurn(() =>
-      this.#whenSettled(() => {
-        try {
-          this.#send();
-        } catch (error) {
-          if (!(error instanceof OutOfMemory)) throw error;
-          this.#sendAfter(RETRY_MS);
-        } finally {
-          this.#isScheduled = false;
-        }
-      }),
-    );
+    if (!this.#isFirst) this.#cancelTimer();
+    this.#schedule();
   }
 
   /**
@@ -230,22 +257,49 @@ export class PrefixFeed {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#release();
+    this.#leaveChanges();
     this.#leaveClient();
   }
 
   #release(): void {
-    this.#reader?.stop();
-    this.#reader = undefined;
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#isActive = false;
+    this.#cancelTimer();
     this.#missing = [];
     this.#changed.clear();
+    this.#count();
+  }
+
+  #cancelTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Updates the session's count of memory. Returns false if the budget does not allow its growth. */
+  #count(): boolean {
+    const held = this.#prefixBytes + this.#catchUpBytes + this.#changed.bytes;
+    const bytes = this.isActive ? Math.ceil(held) : 0;
+    this.#session.feedBytes += bytes - this.#countedBytes;
+    this.#countedBytes = bytes;
+    this.#admittedBytes = Math.min(this.#admittedBytes, bytes);
+    const growth = bytes - this.#admittedBytes;
+    if (growth < BUDGET_STEP_BYTES) return true;
+    if (this.#host.clients.budget?.admitsState(growth) === false) return false;
+    this.#admittedBytes = bytes;
+    return true;
+  }
+
+  #requireBudget(catchUpBytes: number): void {
+    this.#catchUpBytes = catchUpBytes;
+    if (this.#count()) return;
+    throw new CommandError(
+      "OOM the state of all clients fills their budget (in-flight-budget); no key was sent. Try again later, or raise the budget",
+    );
   }
 
   #end(reason: FeedEnd): void {
     if (!this.isActive) return;
     this.#release();
-    // The change log may report a change while a command writes its reply.
+    // The kernel may report a change while a command writes its reply.
     this.#host.runtime.endOfTurn(() => {
       if (this.#isStopped) return;
       this.stop();
@@ -253,46 +307,51 @@ export class PrefixFeed {
     });
   }
 
-  /** Takes the names of changed keys from the change log. */
-  #read(): void {
-    for (let frame = this.#reader?.next(); frame !== undefined; frame = this.#reader?.next()) {
-      const change = frame === "gap" ? undefined : readChange(frame);
-      if (change === undefined) this.#end(this.#isReplaced ? "replaced" : "gap");
-      else if (change.kind === "flushed") this.#end("flushed");
-      else this.#noteChanged(latin1(change.key));
-    }
-    this.wake();
-  }
-
   get #isReplaced(): boolean {
     return this.#keyspace.store !== this.#store;
   }
 
-  #noteChanged(name: string): void {
-    if (this.#changed.has(name)) return;
-    this.#changed.add(name);
-    this.#changedBytes += name.length;
-    if (this.#changed.size > MAX_CHANGED_KEYS || this.#changedBytes > MAX_CHANGED_BYTES) {
-      this.#end("gap");
-    }
+  #noteChanged(name: string, patch: Uint8Array | undefined): void {
+    if (!this.isActive) return;
+    // Before the first commit, the receiver may lack the state that the patch applies to.
+    const isWhole = this.#isFirst || this.#receiver.needsWholeKeys === true;
+    this.#changed.add(name, isWhole ? undefined : patch);
+    if (this.#changed.isOverfull || !this.#count()) this.#end("gap");
+    else this.#schedule();
+  }
+
+  #schedule(): void {
+    if (!this.#isAwaited || !this.isIdle || this.#isScanning || !this.isActive) return;
+    this.#isScheduled = true;
+    const send = () =>
+      this.#whenSettled(() => {
+        try {
+          this.#send();
+        } catch (error) {
+          if (!(error instanceof OutOfMemory)) throw error;
+          this.#sendAfter(RETRY_MS);
+        } finally {
+          this.#isScheduled = false;
+        }
+      });
+    const { runtime, slicer } = this.#host;
+    // Receivers that load take turns, so that other clients wait for only one part at a time.
+    if (this.#missing.length === 0) runtime.endOfTurn(send);
+    else void slicer.turn().then(() => runtime.endOfTurn(send));
   }
 
   #sendAfter(delayMs: number): void {
     this.#timer = this.#host.runtime.after(delayMs, () => {
       this.#timer = undefined;
-      this.wake();
+      this.#schedule();
     });
   }
 
   /** Runs `task` when no script or Raft entry is half done, or when the feed is no longer active. */
   #whenSettled(task: () => void): void {
-    const { machine } = this.#keyspace;
-    const { changes } = this.#store;
-    const again = () => this.#whenSettled(task);
-    if (!this.isActive) task();
-    else if (machine?.isSettled === false) void machine.nextChance().then(again);
-    else if (changes.isHeld && !this.#isReplaced) void changes.released().then(again);
-    else task();
+    const wait = this.isActive ? whileUnsettled(this.#keyspace, this.#store) : undefined;
+    if (wait === undefined) task();
+    else void wait.then(() => this.#whenSettled(task));
   }
 
   /** Collects the latest changes. Returns false if the feed has ended. */
@@ -312,7 +371,8 @@ export class PrefixFeed {
     if (!this.#isAwaited || !this.#prepare()) return;
     if (this.#isFirst || this.#keysInParts !== undefined) this.#push(false);
     else if (this.#isDue) {
-      const early = Math.max(this.#notBefore, this.#pacedUntil) - this.#host.runtime.monotonic();
+      const pacedUntil = this.#receiver.hasNews?.() ? this.#notBefore : this.#pacedUntil;
+      const early = Math.max(this.#notBefore, pacedUntil) - this.#host.runtime.monotonic();
       if (early > 0) this.#sendAfter(early);
       else this.#push(false);
     }
@@ -359,16 +419,16 @@ export class PrefixFeed {
       const entry = database.peek(store.place(fromLatin1(name)));
       memory += entry === 0 ? 0 : sizeOf(database, entry);
       if (memory > this.#share.maxBytes) return undefined;
-      const hasDigest = entry !== 0 && this.#receiver.needsDigests === true;
-      const digest = hasDigest ? digestOf(store, entry) : undefined;
-      const image = entry === 0 ? undefined : imageOf(store, database, entry);
-      keys.push({ name, image, digest });
-      bytes += KEY_BYTES + name.length + (image?.length ?? 0);
+      const key = this.#read(name, database, entry);
+      keys.push(key);
+      bytes += KEY_BYTES + name.length + (key.image?.length ?? 0);
       if (bytes >= pushBytes) break;
     }
     const ofMissing = Math.min(keys.length, this.#missing.length);
+    this.#catchUpBytes *= 1 - ofMissing / Math.max(1, this.#missing.length);
     this.#missing.length -= ofMissing;
-    for (const { name } of keys) if (this.#changed.delete(name)) this.#changedBytes -= name.length;
+    if (this.#changed.size !== 0) for (const { name } of keys) this.#changed.delete(name);
+    this.#count();
     this.#keysInParts = ofMissing === 0 ? inParts - keys.length : 2 * this.#changed.size;
     if (!this.#isFirst && !isAtOnce) {
       const earliest = this.#host.runtime.monotonic() - BURST_MS;
@@ -377,8 +437,35 @@ export class PrefixFeed {
     return keys;
   }
 
+  /** Returns the patch of a key, or else its image. */
+  #read(name: string, database: Database, entry: Entry): FeedKey {
+    if (entry === 0) return { name, image: undefined };
+    const store = this.#store;
+    const patches = this.#changed.patchesOf(name);
+    if (patches !== undefined) {
+      const patch = joinPatches(patches.list);
+      if (patch.length < sizeOf(database, entry)) return { name, image: patch };
+    }
+    const image = imageOf(store, database, entry);
+    const { needsDigests, needsWholeKeys } = this.#receiver;
+    if (needsDigests !== true) return { name, image };
+    const digest = needsWholeKeys
+      ? digestOf(store, entry)
+      : patchableDigestOf(store, database, entry);
+    return { name, image, digest };
+  }
+
   *#queuedNames(): Generator<string, void, void> {
     for (let at = this.#missing.length - 1; at >= 0; at--) yield this.#missing[at]!;
-    yield* this.#changed;
+    yield* this.#changed.names();
   }
+}
+
+/** Omits the prefixes that start with another prefix, so that no change is reported twice. */
+function withoutCovered(prefixes: readonly string[]): string[] {
+  const result: string[] = [];
+  for (const prefix of prefixes.toSorted()) {
+    if (result.length === 0 || !prefix.startsWith(result.at(-1)!)) result.push(prefix);
+  }
+  return result;
 }

@@ -89,12 +89,21 @@ export class Followers<Follower> {
    */
   find(frame: Uint8Array): readonly Follower[] {
     const { type, database } = frameHead(frame);
+    if (!this.hasAny(database)) return [];
+    if (type === FRAME.floor) return [...this.#databases[database]!.all];
+    return this.ofKey(database, this.#byName.size === 0 ? "" : keyTextOf(frame, 0));
+  }
+
+  hasAny(database: number): boolean {
+    return (this.#databases[database]?.all.size ?? 0) !== 0;
+  }
+
+  /** Returns the followers of a key, possibly with duplicates. The key has one character per byte. */
+  ofKey(database: number, key: string): readonly Follower[] {
     const followers = this.#databases[database];
     if (followers === undefined) return [];
-    if (type === FRAME.floor) return [...followers.all];
     followers.listed ??= [...followers.ofAllKeys];
     if (this.#byName.size === 0) return followers.listed;
-    const key = keyTextOf(frame, 0);
     const found = [...followers.listed, ...(this.#byName.get(ofKey(database, key)) ?? [])];
     for (const length of this.#lengths.keys()) {
       if (length > key.length) continue;

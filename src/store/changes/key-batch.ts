@@ -11,9 +11,9 @@ import { setU32, u32At } from "../../base/little-endian.ts";
 export interface FeedKey {
   /** One character per byte. */
   readonly name: string;
-  /** See key-image.ts. Undefined if the key was deleted. */
+  /** An image (key-image.ts) or a patch (key-patch.ts). Undefined if the key was deleted. */
   readonly image: Uint8Array | undefined;
-  /** The digest of the key, if it exists and the receiver has asked for digests. */
+  /** The digest of the key, if it is sent whole and the receiver has asked for digests. */
   readonly digest?: bigint | undefined;
 }
 

@@ -3,7 +3,7 @@ import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { unpackKeys } from "./key-batch.ts";
-import { decodeDigests, digestOf, encodeDigests, sizeOf } from "./key-digests.ts";
+import { decodeDigests, encodeDigests, patchableDigestOf, sizeOf } from "./key-digests.ts";
 import { putImage } from "./key-image.ts";
 
 /** Receives the name of a key that has been changed or deleted, with one character per byte. */
@@ -51,7 +51,7 @@ export class KeyCopy {
     do {
       const { entries, next } = database.walk(cursor);
       for (const entry of entries) {
-        names.set(digestOf(this.#store, entry), latin1(database.keyView(entry)));
+        names.set(patchableDigestOf(this.#store, database, entry), database.keyText(entry));
       }
       cursor = next;
     } while (cursor !== 0);

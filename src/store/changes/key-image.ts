@@ -2,34 +2,48 @@
  * Copies a key of any type between tables of types.wasm. An image holds the value and the expiry,
  * and is little-endian:
  *
- *   0 u8 0 for a string, 1 for a collection   1 u64 expiry in ms since the epoch, or 0
+ *   0 u8 0 for a string, 1 for a collection, 2 for a patch (key-patch.ts)
+ *   1 u64 expiry in ms since the epoch, or 0
  *   9 the string, or the elements as on disk (assembly/kernel/disk/elements.ts)
  *
  * Unlike a DUMP payload, an image is written and read by the kernel, so it needs no RDB code.
  */
 import { RingletError } from "../../base/errors.ts";
 import { AUX } from "../../base/layouts/frames.ts";
-import { concat } from "../../codec/concat.ts";
+import { setU32, u32At } from "../../base/little-endian.ts";
 import { decodeWrite, encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
 import type { Database, Entry } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { applyElements, ELEMENT_BYTES } from "../replication/element-frames.ts";
 import { elementFrame, recordSlices } from "../replication/record-frames.ts";
 
-const FORM = { string: 0, collection: 1 } as const;
-const HEAD_BYTES = 9;
+export const FORM = { string: 0, collection: 1, patch: 2 } as const;
+export const HEAD_BYTES = 9;
 const AUX_OFFSET = 6;
 const SLICE_BYTES = 256 * 1024;
 
 /** Returns the image of an entry. Throws OutOfMemory. */
 export function imageOf(store: EmbeddedStore, database: Database, entry: Entry): Uint8Array {
-  const isCollection = database.isObject(entry);
-  const head = new Uint8Array(HEAD_BYTES);
-  head[0] = isCollection ? FORM.collection : FORM.string;
-  new DataView(head.buffer).setBigUint64(1, BigInt(database.expiry(entry)), true);
-  const body = isCollection ? elementsOf(store, database, entry) : [database.value(entry)];
-  return concat([head, ...body]);
+  const expiry = database.expiry(entry);
+  return database.isObject(entry)
+    ? newImage(FORM.collection, expiry, elementsOf(store, database, entry))
+    : newImage(FORM.string, expiry, [database.value(entry)]);
 }
+
+export function newImage(form: number, expiry: number, body: readonly Uint8Array[]): Uint8Array {
+  const image = new Uint8Array(body.reduce((sum, { length }) => sum + length, HEAD_BYTES));
+  image[0] = form;
+  setU32(image, 1, expiry % 2 ** 32);
+  setU32(image, 5, Math.floor(expiry / 2 ** 32));
+  let at = HEAD_BYTES;
+  for (const part of body) {
+    image.set(part, at);
+    at += part.length;
+  }
+  return image;
+}
+
+export const isPatch = (image: Uint8Array | undefined): boolean => image?.[0] === FORM.patch;
 
 /** Encodes a large collection in slices, so that a full table has enough memory to do so. */
 function elementsOf(store: EmbeddedStore, database: Database, entry: Entry): Uint8Array[] {
@@ -45,11 +59,12 @@ function elementsOf(store: EmbeddedStore, database: Database, entry: Entry): Uin
 
 /** Returns the expiry of an image in ms since the epoch, or 0 if it has none. */
 export const expiryOfImage = (image: Uint8Array): number =>
-  Number(new DataView(image.buffer, image.byteOffset, image.length).getBigUint64(1, true));
+  u32At(image, 1) + u32At(image, 5) * 2 ** 32;
 
 /**
- * Replaces a key with an image, or deletes the key if the image is undefined or has expired. Throws
- * OutOfMemory, after which the key may be missing or incomplete.
+ * Replaces a key with an image, or deletes the key if the image is undefined or has expired. A patch
+ * changes the existing key. Throws OutOfMemory, after which the key may be missing or incomplete, or
+ * BAD_FRAME.
  */
 export function putImage(
   store: EmbeddedStore,
@@ -57,9 +72,12 @@ export function putImage(
   key: Uint8Array,
   image: Uint8Array | undefined,
 ): void {
-  database.remove(store.place(key));
+  if (!isPatch(image)) database.remove(store.place(key));
+  else if (!hasKind(database, database.peek(store.place(key)), image![HEAD_BYTES])) {
+    throw new RingletError("BAD_FRAME", "changed elements have arrived for a missing collection");
+  }
   if (image === undefined) return;
-  if (image.length < HEAD_BYTES || image[0]! > FORM.collection) {
+  if (image.length < HEAD_BYTES || image[0]! > FORM.patch) {
     throw new RingletError("BAD_FRAME", "the image of a key has an unknown format");
   }
   const expiry = expiryOfImage(image);
@@ -79,6 +97,9 @@ export function putImage(
     key,
     value,
   });
-  frame[AUX_OFFSET] = AUX.whole;
+  frame[AUX_OFFSET] = isPatch(image) ? AUX.changed : AUX.whole;
   if (applyElements(store, frame) === "noMemory") throw store.outOfMemory();
 }
+
+const hasKind = (database: Database, entry: Entry, kind: number | undefined): boolean =>
+  entry !== 0 && database.valueType(entry).kind === kind;

@@ -24,6 +24,11 @@ export const SYNC_ERROR = {
 export const DEVICE_ID = /^[\w-]{16,64}$/;
 /** The size of a key's digest. */
 export const DIGEST_BYTES = 8;
+/**
+ * A page that takes patches sends these bytes before its digests. To a server without patches, they
+ * are a digest that matches no key.
+ */
+export const TAKES_PATCHES = "+patches";
 /** The maximum number of keys and of prefixes that one page can hold. */
 export const MAX_PAGE_KEYS = 100_000;
 export const MAX_PAGE_PREFIXES = 256;

@@ -59,10 +59,10 @@ export class Slicer {
    * while a script holds the changes of `pausedBy`.
    */
   async next(steps: Steps, isEnough: () => boolean, pausedBy?: ChangeFeed): Promise<boolean> {
-    await this.#turn();
+    await this.turn();
     while (pausedBy?.isHeld) {
       await pausedBy.released();
-      await this.#turn();
+      await this.turn();
     }
     this.#store.setNow(this.#runtime.now());
     let outcome: boolean | Unfinished;
@@ -83,7 +83,8 @@ export class Slicer {
     finishing.then(forget, forget);
   }
 
-  #turn(): Promise<void> {
+  /** Resolves in a later turn, in which no other slice runs. */
+  turn(): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
       if (this.#waiting.length === 1) this.#expect();

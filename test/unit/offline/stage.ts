@@ -37,6 +37,7 @@ export class Stage {
   readonly #offline = new Set<string>();
   readonly #hosts = new Map<SimBrowser, string>();
   #server!: SimProcess;
+  #served!: ServedNode;
   #direct!: TestClient;
   #processes = 0;
 
@@ -69,6 +70,7 @@ export class Stage {
       commands: nodeCommands,
     });
     this.#server = runtime;
+    this.#served = served;
     this.#direct = new TestClient("127.0.0.1:50000");
     void served.listen((accept: (stream: ByteStream) => void) => {
       accept(this.#direct);
@@ -80,6 +82,11 @@ export class Stage {
   /** Runs a command on the server, as another client. */
   server(...words: Argument[]): unknown {
     return this.#direct.run(...words);
+  }
+
+  /** Makes the server answer writes with a temporary error, or accept them again. */
+  refuseWrites(refuses: boolean): void {
+    this.#served.dispatcher.store.refuseWrites(refuses ? "MISCONF the disk is full" : undefined);
   }
 
   ticket(sub: string, ringlet: object = { read: ["*"], write: ["*"] }, seconds = 3600): string {

@@ -1,6 +1,7 @@
 // RINGLET SYNC, SYNC-ACK and SYNC-WRITE: the commands of offline pages. docs/internals/offline.md
 // describes the protocol.
 
+import { latin1 } from "../../../base/latin1.ts";
 import { LOG_VERSION } from "../../../base/log-version.ts";
 import { errorText } from "../../../engine/error-text.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
@@ -11,6 +12,7 @@ import {
   MAX_PAGE_KEYS,
   MAX_PAGE_PREFIXES,
   SYNC_ERROR,
+  TAKES_PATCHES,
 } from "../../../store/changes/sync-protocol.ts";
 import { CommandError } from "../../../store/command.ts";
 import type { FeedShare } from "../../offline/catch-up.ts";
@@ -67,22 +69,29 @@ function readShare(call: SessionCall): FeedShare {
   return { database: session.database, prefixes: prefixesOf(args), maxBytes };
 }
 
-function readDigests(args: Arguments): Uint8Array {
-  const count = args.size(DIGESTS) / DIGEST_BYTES;
-  if (!Number.isInteger(count)) {
+interface PageDigests {
+  readonly digests: Uint8Array;
+  readonly takesPatches: boolean;
+}
+
+function readDigests(args: Arguments): PageDigests {
+  if (args.size(DIGESTS) % DIGEST_BYTES !== 0) {
     throw new CommandError(`ERR each digest must have ${DIGEST_BYTES} bytes`);
   }
-  if (count > MAX_PAGE_KEYS) {
+  const all = args.bytes(DIGESTS);
+  const takesPatches = latin1(all.subarray(0, DIGEST_BYTES)) === TAKES_PATCHES;
+  const digests = takesPatches ? all.subarray(DIGEST_BYTES) : all;
+  if (digests.length > MAX_PAGE_KEYS * DIGEST_BYTES) {
     throw new CommandError(`${SYNC_ERROR.tooLarge} a page may hold at most ${MAX_PAGE_KEYS} keys`);
   }
-  return args.bytes(DIGESTS);
+  return { digests, takesPatches };
 }
 
 async function open(
   { host, session }: Pick<SessionCall, "host" | "session">,
   step: DeviceStep,
   share: FeedShare,
-  digests: Uint8Array,
+  { digests, takesPatches }: PageDigests,
 ): LaterReply {
   const { settings, log } = host;
   const { login } = session;
@@ -92,7 +101,7 @@ async function open(
     if (session.login !== login) {
       throw new CommandError("NOAUTH the ticket has expired; no key was sent");
     }
-    const start = { ...share, device: step.id, reported: step.confirmed };
+    const start = { ...share, device: step.id, reported: step.confirmed, takesPatches };
     const feed = new PageFeed(host, session, start);
     const obsolete = await feed.catchUp(digests);
     return (reply) => {
