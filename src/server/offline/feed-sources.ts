@@ -19,6 +19,8 @@ export interface KeyFollower {
 }
 
 export class FeedSources {
+  /** Rises whenever a followed table may have changed. It orders the states of a standalone node. */
+  version = 0;
   readonly #slicer: Slicer;
   readonly #routers = new Map<ChangeStreams, ChangeRouter>();
   readonly #scans = new Set<SharedScan>();
@@ -32,7 +34,7 @@ export class FeedSources {
    * prefix may start with another. Throws OutOfMemory.
    */
   follow({ changes }: FedKeyspace, keys: FollowedKeys, follower: KeyFollower): () => void {
-    const router = this.#routers.get(changes) ?? new ChangeRouter(changes);
+    const router = this.#routers.get(changes) ?? new ChangeRouter(changes, this);
     this.#routers.set(changes, router);
     router.all.add(follower);
     router.followers.add(follower, keys);
@@ -81,12 +83,17 @@ class ChangeRouter implements ChangeObserver {
   readonly all = new Set<KeyFollower>();
   readonly followers = new Followers<KeyFollower>();
   readonly leave: () => void;
+  readonly #counter: { version: number };
 
-  constructor(changes: ChangeStreams) {
+  constructor(changes: ChangeStreams, counter: { version: number }) {
+    this.#counter = counter;
     this.leave = changes.observe(this);
+    // The changes so far were not observed.
+    counter.version++;
   }
 
   changed(frames: Uint8Array): void {
+    this.#counter.version++;
     for (let at = 0; at < frames.length;) {
       const start = at;
       const { length, type, database } = frameHead(frames, at);
@@ -106,6 +113,7 @@ class ChangeRouter implements ChangeObserver {
   }
 
   missed(): void {
+    this.#counter.version++;
     for (const follower of this.all) follower.interrupted("gap");
   }
 }

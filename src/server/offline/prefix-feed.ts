@@ -48,7 +48,10 @@ export interface FeedSession {
 export interface FeedPosition {
   /** The number of commits that this feed has sent. The first commit has the number 1. */
   readonly commit: number;
-  /** The index of the last applied Raft entry, or 0 on a standalone node. */
+  /**
+   * The index of the last applied Raft entry. On a standalone node, a number that rises with its
+   * writes for as long as its process runs.
+   */
   readonly index: number;
   /** The database's time, by which its keys expire, in ms since the epoch. */
   readonly time: number;
@@ -385,7 +388,9 @@ export class PrefixFeed {
   }
 
   get #position(): FeedPosition {
-    return { commit: this.#commits, index: this.#keyspace.machine?.index ?? 0, time: this.time };
+    // Feeds bypass the change log, so the end of that log cannot serve as the index.
+    const index = this.#keyspace.machine?.index ?? this.#host.feedSources.version;
+    return { commit: this.#commits, index, time: this.time };
   }
 
   #push(isAtOnce: boolean): void {

@@ -194,8 +194,23 @@ describe("a feed", () => {
     await runtime.advance(30);
     expect(receiver.commits).toBe(2);
     client.run("SET", "a:k", 2);
-    expect(await receiver.feed.flush()).toEqual({ commit: 3, index: 0, time: runtime.now() });
+    expect(await receiver.feed.flush()).toMatchObject({ commit: 3, time: runtime.now() });
     expect(receiver.harness.run("GET", "a:k")).toBe("2");
+  });
+
+  it("has an index that rises with any write, also one that no feed has followed", async () => {
+    const { client, load } = setUp();
+    const receiver = await load();
+    const index = async () => (await receiver.feed.flush())!.index;
+    const first = await index();
+    expect(await index()).toBe(first);
+    client.run("SET", "b:k", 1);
+    const second = await index();
+    expect(second).toBeGreaterThan(first);
+    receiver.feed.stop();
+    client.run("SET", "b:k", 2);
+    await load(receiver);
+    expect(await index()).toBeGreaterThan(second);
   });
 
   it("neither scans nor sends while a script holds its changes", async () => {
