@@ -9,6 +9,7 @@ import type { Runtime, Timer } from "../base/runtime.ts";
 import { isPermanent, StreamClient } from "../client/stream-client.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import { Backoff } from "../link/backoff.ts";
+import { CLOSINGS } from "../transport/closing.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import { FailureDetector, TICK_MS } from "./failure-detector.ts";
 import { MemberStream, type StreamOwner } from "./member-stream.ts";
@@ -127,6 +128,7 @@ export class Dialer {
     if (stream.onlineSince === undefined && !stream.isCancelled && !isPermanent(error)) {
       this.leave(address);
     }
+    if (error.message.includes(CLOSINGS.cutOff.text)) this.leave(address);
     stream.owner.closed(error);
   }
 

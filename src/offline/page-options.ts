@@ -25,8 +25,8 @@ export interface OfflinePageOptions {
   /** The page holds every key that starts with one of these prefixes. "" selects all keys. */
   readonly prefixes: string | readonly string[];
   /**
-   * A ticket (JWT) or the server's password. A function is called for each new connection, so it
-   * can fetch a new ticket. Default: none.
+   * A ticket (JWT) or the server's password. A function is called for each new connection, and
+   * again before its ticket expires. Default: none.
    */
   readonly password?: string | (() => string | Promise<string>) | undefined;
   /**

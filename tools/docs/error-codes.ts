@@ -526,7 +526,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     [
       "NO_PASSWORD",
-      "The `password` function failed. That is harmless while the device is offline.",
+      "The `password` function failed, or took more than 10 seconds. That is harmless while the device is offline.",
     ],
     [
       "WRONGPASS NOAUTH",

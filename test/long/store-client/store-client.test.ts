@@ -23,6 +23,7 @@ const REGIONS = { password, cf, regions: ["enam", "apac"], primary: "enam" } as 
 let workers: { dispose(): Promise<void> } | undefined;
 let url: string;
 let app: { fetch: typeof fetch };
+let remote: { fetch: typeof fetch };
 let env: Record<"SINGLE" | "REGIONAL" | "SERVICE", StoreTarget>;
 
 async function workerOf(name: string) {
@@ -53,10 +54,12 @@ beforeEach(async (context) => {
     unsafeDirectSockets: [{ host: "127.0.0.1" }],
   };
   const caller = { ...(await workerOf("app")), serviceBindings: { SERVICE: "store" } };
-  const miniflare = new Miniflare({ cf: false, workers: [store, caller] });
+  const holder = { ...(await workerOf("remote")), durableObjects: { HOLDER: "Holder" } };
+  const miniflare = new Miniflare({ cf: false, workers: [store, caller, holder] });
   workers = miniflare;
   url = (await miniflare.unsafeGetDirectURL("store")).origin;
   app = await miniflare.getWorker("app");
+  remote = await miniflare.getWorker("remote");
   env = await miniflare.getBindings("app");
   const ping = () => fetch(`${url}/tokyo/ping?_token=${password}`, { headers: NO_KEEP_ALIVE });
   await expect.poll(async () => (await ping()).headers.get("ringlet-region")).toBe("apac");
@@ -234,6 +237,29 @@ it.for(["single", "tokyo/"])("createClient() finds the WebSocket under /%s", asy
   const client = createClient({ url: `${url.replace("http", "ws")}/${path}`, password, WebSocket });
   onTestFinished(() => client.close());
   expect(await client.execute(["PING"])).toBe("PONG");
+});
+
+describe("createClient() in workerd", () => {
+  const ask = async (path: string, store: string) =>
+    (await remote.fetch(`http://remote/${path}?url=${url.replace("http", "ws")}/${store}`)).json();
+
+  it("serves every request of a Worker, and keeps a socket in a Durable Object", async () => {
+    const answers = [];
+    for (const path of ["worker", "worker", "object", "object"]) {
+      answers.push(await ask(path, "single"));
+    }
+    // WAIT needs the connection that has carried the writes.
+    expect(answers).toEqual([
+      [1, "1", "news", "BAD_ARGUMENT"],
+      [2, "2", "news", "BAD_ARGUMENT"],
+      [3, "3", "news", 0],
+      [4, "4", "news", 0],
+    ]);
+  });
+
+  it.for(["single", "shards", "tokyo"])("selects its database over HTTP at /%s", async (store) => {
+    expect(await ask("keys", store)).toEqual([[..."abcdef"], Array(6).fill(null)]);
+  });
 });
 
 describe.for(["tokyo", "shards"])("request bodies at /%s", (path) => {

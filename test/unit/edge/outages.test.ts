@@ -8,6 +8,7 @@ import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { StreamHandler } from "../../../src/transport/stream.ts";
 import { settle, TestClient, TestNode } from "../server/node-under-test.ts";
 import { readReply } from "../store/decode-reply.ts";
+import { watch } from "./network.ts";
 
 const codec = loadCodec();
 
@@ -89,16 +90,6 @@ function start(password = () => "") {
     for (const end of network.ends) end.destroy();
   };
   return { edge, network, direct: member.connect(), advance, cut, wake };
-}
-
-/** Records how a promise settles: with its value, or with the code of its error. */
-function watch(promise: Promise<unknown>) {
-  const outcome: { value?: unknown; code?: string } = {};
-  promise.then(
-    (value) => Object.assign(outcome, { value }),
-    (error) => Object.assign(outcome, { code: error.code ?? error.name }),
-  );
-  return outcome;
 }
 
 describe("health checks", () => {

@@ -184,6 +184,7 @@ describe("a page", () => {
     await stage.run(page.synced());
     expect([stage.server("GET", "a:n"), page.rejected]).toEqual(["40", []]);
     expect(tickets).toBeGreaterThan(3);
+    expect(stage.dials).toBe(1);
   });
 
   it("backs off while the server is unreachable, and detects a silent one", async () => {
