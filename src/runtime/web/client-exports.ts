@@ -11,7 +11,7 @@ export type {
 } from "../../client/call-options.ts";
 export type { Change, ChangesOptions } from "../../client/changes.ts";
 export type { Message, SubscribeOptions } from "../../client/messages.ts";
-export type { ExecuteOptions, NodeClient, SetOptions } from "../../client/node-client.ts";
+export type { ExecuteOptions, SetOptions } from "../../client/node-client.ts";
 export type { CommandArgument } from "../../client/pipelined-client.ts";
 export type { Reply } from "../../client/plain-reply.ts";
 export type { PlainReply, ReplyFormat, TextReply } from "../../client/reply-format.ts";
@@ -22,7 +22,7 @@ export type { Commands, TransactionCommands } from "../../client/transaction.ts"
 export type { EdgeNode, EdgeState, EdgeStateListener } from "../../edge/edge-node.ts";
 export type { FollowedChange, FollowedKeys, FollowOptions } from "../../edge/followed-keys.ts";
 export type { EdgeMemberEvent, EdgeMemberView } from "../../edge/members-view.ts";
-export type { RemoteClient } from "../../edge/remote-client.ts";
+export type { RemoteClient as NodeClient } from "../../edge/remote-client.ts";
 export type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
 export type { CreateClient, CreateClientOptions } from "./client.ts";
 export type { CreateEdgeNode, CreateEdgeNodeOptions } from "./create-node.ts";

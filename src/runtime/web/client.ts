@@ -59,7 +59,7 @@ const NAMING = { alsoCalled: { requirepass: "password", connect: "url" } } as co
  * Creates a client that sends Redis commands over a WebSocket.
  *
  * The client connects on the first command. Throws RingletError BAD_SETTING for invalid options.
- * See RemoteClient for failover and retries, and NodeClient for the methods and their errors.
+ * See NodeClient for failover, retries, the methods and their errors.
  *
  * @example
  * const client = createClient({ url: "ws://127.0.0.1:8104" });
