@@ -8,7 +8,7 @@ import { EVERY_DATABASE } from "../engine/permissions/databases-of.ts";
 import type { DisabledCommands } from "../engine/permissions/disabled-commands.ts";
 import type { FastRules } from "../engine/permissions/fast-rules.ts";
 import type { Permissions } from "../engine/permissions/permissions.ts";
-import { scriptPermissionsOf } from "../engine/permissions/script-permissions.ts";
+import { scriptPermissionsOf } from "../engine/permissions/script-text.ts";
 import { type Transaction, WatchedKeys } from "../engine/transaction.ts";
 import type { EntryQueue } from "../ring/commands/batches/entry-queue.ts";
 import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";

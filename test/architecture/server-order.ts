@@ -58,6 +58,7 @@ export const SERVER_ORDER: FolderOrder = {
     "default-levels.ts",
     "clustering",
     "users/absent-commands.ts",
+    "users/stored-selectors.ts",
     "users/rules.ts",
     "users/acl-log.ts",
     "users/user-directory.ts",

@@ -8,7 +8,7 @@ import type { Arguments } from "../../store/arguments.ts";
 import { type CommandRow, type CommandTable, unknownCommand } from "../command-table.ts";
 import { type FastRules, rulesAllowing, rulesWithout } from "./fast-rules.ts";
 import type { Permissions } from "./permissions.ts";
-import { scriptPermissionsOf } from "./script-permissions.ts";
+import { scriptPermissionsOf } from "./script-text.ts";
 import { UserPermissions } from "./user-permissions.ts";
 
 type Table = Pick<CommandTable, "get" | "rows" | "allRows" | "commandOf">;

@@ -1,29 +1,14 @@
-/**
- * Checks the commands of a script on a member that knows its client only by encoded permissions.
- *
- * Release 0.9.0 would ignore a binding to databases. Bound permissions therefore travel as the third
- * element of a user without permissions, which is all that such a member reads.
- */
+// Checks the commands of a script on a member that knows its client only by encoded permissions.
 
 import type { ArgumentReader } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
 import type { CommandRow } from "../command-table.ts";
 import { type Grant, readGrant } from "./grant.ts";
 import type { Permissions } from "./permissions.ts";
+import { isBoundText } from "./script-text.ts";
 import { UserPermissions } from "./user-permissions.ts";
 
 const MAX_CACHED = 64;
-
-/** The name appears in the error of a member that reads only this user. */
-const ENVELOPE_START = `["(bound to databases, which needs a release after 0.9.0 on every member)",[{"commands":["-@all"],"keys":[],"channels":[]}],`;
-
-/** Returns the text that travels with a client's scripts. `encoded` may exclude further commands. */
-export const scriptPermissionsOf = (permissions: Permissions, encoded = permissions.encoded) =>
-  permissions.isBound ? `${ENVELOPE_START}${encoded}]` : encoded;
-
-/** Returns true if a result of scriptPermissionsOf() is bound to databases. */
-export const isBoundText = (text: string | undefined): boolean =>
-  text?.startsWith(ENVELOPE_START) === true;
 
 export class ScriptPermissions {
   readonly #cache = new Map<string, Permissions>();

@@ -29,7 +29,8 @@ import {
 import type { CrossDatabaseGuard } from "../../engine/cross-database-guard.ts";
 import { encodeRequest } from "../../engine/kernel-driver.ts";
 import { withEarlierCategories } from "../../engine/permissions/categories.ts";
-import { isBoundText, ScriptPermissions } from "../../engine/permissions/script-permissions.ts";
+import { ScriptPermissions } from "../../engine/permissions/script-permissions.ts";
+import { isBoundText } from "../../engine/permissions/script-text.ts";
 import { REDIS_VERSION } from "../../engine/versions.ts";
 import {
   FUNCTION_ACTIONS,
