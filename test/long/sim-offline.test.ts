@@ -47,7 +47,7 @@ const CONTROLS: Record<string, Control> = {
   },
   "the server does not check writes against the ticket": {
     file: "server/offline/device-write.ts",
-    from: "host.access.require(session, row, args)",
+    from: "host.access.require(session, row, args, session.database)",
     to: "undefined",
     faults: ["clock jump"],
     checker: "tickets",
