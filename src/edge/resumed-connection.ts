@@ -241,10 +241,13 @@ export class ResumedConnection implements NodeConnection {
     const client: MemberStream = this.#parts.dialer.open({
       logIn: (_, { password }) => this.#logIn(client, password),
       load: () => this.#load(),
-      renew: (_, ticket) =>
+      renew: (_, ticket) => {
+        // During the handshake, the requests for pushes are still to come, and follow this login.
+        const listeners = this.#isOnline ? [...this.#listeners.values()] : [];
         client.renew(ticket, () => {
-          for (const { renewed } of [...this.#listeners.values()]) renewed?.();
-        }),
+          for (const { renewed } of listeners) renewed?.();
+        });
+      },
       closed: (error) => this.#lost(client, error),
     });
     this.#client = client;
