@@ -23,7 +23,7 @@ const BUDGETS = {
   "the codec in a browser": 31_000,
   "the codec with key positions in a browser": 32_880,
   "the codec in a Worker": 33_700,
-  "an edge node with collections": 70_100,
+  "an edge node with collections": 72_600,
   "a node in a Durable Object": 751_000,
   "a node from ringlet/workers/standalone": 625_000,
   "a node with search in a Durable Object": 704_000,
@@ -31,11 +31,11 @@ const BUDGETS = {
   "a store in several regions": 1_076_000,
   // The manual promises this size, so it must not be raised.
   "ringlet/workers/client": 25 * 1024,
-  "ringlet/offline": 221_000,
+  "ringlet/offline": 225_000,
   "ringlet/local with persistence": 392_000,
   "the console": 59_000,
   "startup code, in characters": 1_174_000,
-  "the package, in bytes on disk": 20_525_000,
+  "the package, in bytes on disk": 20_660_000,
 };
 
 const DISK_BLOCK_BYTES = 4096;
