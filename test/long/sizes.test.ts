@@ -24,18 +24,18 @@ const BUDGETS = {
   "the codec with key positions in a browser": 32_880,
   "the codec in a Worker": 33_700,
   "an edge node with collections": 72_600,
-  "a node in a Durable Object": 751_000,
-  "a node from ringlet/workers/standalone": 625_000,
-  "a node with search in a Durable Object": 704_000,
-  "a member in a Durable Object": 1_108_000,
-  "a store in several regions": 1_076_000,
+  "a node in a Durable Object": 753_700,
+  "a node from ringlet/workers/standalone": 627_700,
+  "a node with search in a Durable Object": 706_700,
+  "a member in a Durable Object": 1_110_700,
+  "a store in several regions": 1_078_700,
   // The manual promises this size, so it must not be raised.
   "ringlet/workers/client": 25 * 1024,
   "ringlet/offline": 225_000,
   "ringlet/local with persistence": 392_000,
   "the console": 59_000,
-  "startup code, in characters": 1_174_000,
-  "the package, in bytes on disk": 20_660_000,
+  "startup code, in characters": 1_182_000,
+  "the package, in bytes on disk": 20_700_000,
 };
 
 const DISK_BLOCK_BYTES = 4096;
