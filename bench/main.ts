@@ -22,6 +22,7 @@ import { cutoverBench } from "./cutover.ts";
 import { degradedBench } from "./degraded.ts";
 import { durableBench } from "./durable.ts";
 import { embeddedBench } from "./embedded.ts";
+import { feedsBench } from "./feeds.ts";
 import { firstUseBench } from "./first-use.ts";
 import { gossipBench } from "./gossip.ts";
 import { groupsBench } from "./groups.ts";
@@ -224,6 +225,9 @@ async function run(
     case "local-storage":
       say(name);
       return localStorageBench();
+    case "feeds":
+      say(name);
+      return feedsBench(processes, options);
     case "offline-rebase":
       say(name);
       return offlineRebaseBench(options);

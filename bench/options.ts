@@ -52,6 +52,7 @@ export const SECTIONS = [
   "embedded",
   "adapters",
   "first-use",
+  "feeds",
   "offline-rebase",
   "local-storage",
   "http",

@@ -24,6 +24,17 @@ const codec = loadCodec();
 const ADDRESS = { host: "server", port: 8102 };
 const PASSWORD = "secret";
 
+/** The code of a server and of a page. A test can replace it with that of another release. */
+export const THIS_BUILD = {
+  ServedNode,
+  RingletNode,
+  nodeCommands,
+  openOfflinePage,
+  readPageOptions,
+  newKernel: () => openKernel("types"),
+};
+export type Build = typeof THIS_BUILD;
+
 export interface Tab {
   readonly page: OfflinePage;
   readonly process: SimProcess;
@@ -34,6 +45,7 @@ export class Stage {
   readonly network = new Network(this.world, { path: () => CALM_PATH });
   /** The number of connections that pages have tried to open. */
   dials = 0;
+  pageBuild = THIS_BUILD;
   readonly #offline = new Set<string>();
   readonly #hosts = new Map<SimBrowser, string>();
   #server!: SimProcess;
@@ -41,18 +53,18 @@ export class Stage {
   #direct!: TestClient;
   #processes = 0;
 
-  constructor(settings: Partial<SettingValues> = {}) {
-    this.startServer(settings);
+  constructor(settings: Partial<SettingValues> = {}, build = THIS_BUILD) {
+    this.startServer(settings, build);
     onTestFinished(() => expect(this.world.failures).toEqual([]));
   }
 
   /** Replaces the server with one that has no data. */
-  startServer(settings: Partial<SettingValues> = {}): void {
+  startServer(settings: Partial<SettingValues> = {}, build = THIS_BUILD): void {
     this.#server?.kill();
     const runtime = this.world.process(`server ${++this.#processes}`);
-    const kernel = openKernel("types");
-    const served = new ServedNode({
-      node: new RingletNode({
+    const kernel = build.newKernel();
+    const served = new build.ServedNode({
+      node: new build.RingletNode({
         runtime,
         kernel,
         log: SILENT,
@@ -67,7 +79,7 @@ export class Stage {
       },
       shutdown: () => {},
       tickets: UNSIGNED_TICKETS,
-      commands: nodeCommands,
+      commands: build.nodeCommands,
     });
     this.#server = runtime;
     this.#served = served;
@@ -115,7 +127,8 @@ export class Stage {
       if (this.#offline.has(host)) throw new RingletError("DIAL_FAILED", "there is no network");
       return transport.dial(ADDRESS, 5000);
     };
-    const platform = { ...browser.open(process), codec, kernel: openKernel("types"), dial };
+    const build = this.pageBuild;
+    const platform = { ...browser.open(process), codec, kernel: build.newKernel(), dial };
     const given = {
       connect: "ws://server",
       prefixes: "a:",
@@ -123,7 +136,8 @@ export class Stage {
       password: PASSWORD,
       ...options,
     };
-    return { page: await this.run(openOfflinePage(platform, readPageOptions(given))), process };
+    const opening = build.openOfflinePage(platform, build.readPageOptions(given));
+    return { page: await this.run(opening), process };
   }
 
   /** Opens a tab, and waits until it is online. */

@@ -115,6 +115,15 @@ describe("a change to a large collection", () => {
     expect(receiver.differences(store, ["a:k"])).toEqual([]);
   });
 
+  it("is sent whole to a receiver that cannot apply patches", async () => {
+    const { client, runtime, load, fill } = setUp();
+    fill(["SADD", "a:k"], 3000, (at) => [`member-${at}`]);
+    const receiver = await load(Object.assign(new TestReceiver("a:"), { needsWholeKeys: true }));
+    client.run("SADD", "a:k", "new");
+    await runtime.advance(1);
+    expect([receiver.whole, receiver.patched]).toEqual([["a:k", "a:k"], []]);
+  });
+
   it("fails in a copy that lacks the collection", async () => {
     const { client, runtime, load, fill } = setUp();
     fill(["SADD", "a:k"], 3000, (at) => [`member-${at}`]);
@@ -134,7 +143,9 @@ describe("receivers that connect together", () => {
     await load(new TestReceiver("none:"));
     const oneRound = walk.mock.calls.length;
     walk.mockClear();
-    const receivers = ["a:", "a:", "b:", "c:"].map((prefix) => new TestReceiver(prefix));
+    const receivers = ["a:", "a:", "b:", "c:"].map(
+      (prefix) => new TestReceiver(prefix, `${prefix}1`),
+    );
     for (const receiver of receivers.slice(1)) void receiver.connect(host, newSession());
     await runtime.advance(1);
     const firstSlice = walk.mock.calls.length;
@@ -196,6 +207,19 @@ describe("a feed", () => {
     client.run("SET", "a:k", 2);
     expect(await receiver.feed.flush()).toMatchObject({ commit: 3, time: runtime.now() });
     expect(receiver.harness.run("GET", "a:k")).toBe("2");
+  });
+
+  it("does not wait for its pace if the receiver has news", async () => {
+    const { client, runtime, load } = setUp();
+    const hasNews = vi.fn(() => false);
+    const receiver = await load(Object.assign(new TestReceiver("a:"), { paceMs: 50, hasNews }));
+    client.run("SET", "a:k", 1);
+    await runtime.advance(1);
+    hasNews.mockReturnValue(true);
+    receiver.acknowledges = false;
+    receiver.feed.wake();
+    await runtime.advance(1);
+    expect(receiver.commits).toBe(2);
   });
 
   it("has an index that rises with any write, also one that no feed has followed", async () => {
@@ -299,4 +323,19 @@ it("a feed of a strict follower commits between entries, with the database's tim
   changes.moveTo(other);
   await ring.until(() => receiver.endedBy !== undefined);
   expect(receiver.endedBy).toBe("replaced");
+});
+
+it("a strict member without a majority ends the feed of an idle page", async () => {
+  const ring = await startCluster("strict");
+  const follower = leadersFirst(ring)[2]!;
+  const page = await RawClient.connect(ring, follower);
+  const sync = ["RINGLET", "SYNC", "device-0123456789", "NEW", "1000", "", "a:"];
+  page.send("HELLO 3", sync, "RINGLET SYNC-ACK");
+  await ring.until(() => page.text.includes("commit"));
+  page.send("RINGLET SYNC-ACK");
+  await ring.world.advance(1000);
+  expect(page.text).not.toContain("resync");
+  ring.partition("block", follower);
+  await ring.until(() => page.text.includes("resync"));
+  expect(follower.served!.dispatcher.strict!.group.outageListeners.size).toBe(0);
 });
