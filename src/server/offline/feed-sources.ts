@@ -8,6 +8,7 @@ import type { ChangeObserver, ChangeStreams } from "../../store/changes/streams.
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import { type Comparison, SharedScan } from "./catch-up.ts";
+import { RecentKeys } from "./recent-keys.ts";
 
 export type FedKeyspace = Pick<Keyspace, "changes" | "store" | "group" | "machine">;
 
@@ -41,10 +42,18 @@ export class FeedSources {
     return () => {
       router.all.delete(follower);
       router.followers.remove(follower, keys);
+      // The changes of a database without followers are not decoded.
+      if (!router.followers.hasAny(keys.database)) router.recent.clear();
       if (router.all.size !== 0) return;
       this.#routers.delete(changes);
       router.leave();
     };
+  }
+
+  /** Returns the keys that the feeds of a keyspace share. Undefined if it has only one feed. */
+  recentKeys({ changes }: FedKeyspace): RecentKeys | undefined {
+    const router = this.#routers.get(changes);
+    return router !== undefined && router.all.size > 1 ? router.recent : undefined;
   }
 
   /** Adds a comparison to the running scan of its database, or starts a scan. */
@@ -82,6 +91,7 @@ export function whileUnsettled(
 class ChangeRouter implements ChangeObserver {
   readonly all = new Set<KeyFollower>();
   readonly followers = new Followers<KeyFollower>();
+  readonly recent = new RecentKeys();
   readonly leave: () => void;
   readonly #counter: { version: number };
 
@@ -100,10 +110,12 @@ class ChangeRouter implements ChangeObserver {
       at += length;
       if (!isChange(frames, start)) continue;
       if (type === FRAME.floor) {
+        this.recent.clear();
         const flushed = this.followers.find(frames.subarray(start, at));
         for (const follower of flushed) follower.interrupted("flushed");
       } else if (this.followers.hasAny(database)) {
         const name = keyTextOf(frames, start);
+        this.recent.forget(database, name);
         const followers = this.followers.ofKey(database, name);
         if (followers.length === 0) continue;
         const patch = patchOfFrame(frames.subarray(start, at));
@@ -114,6 +126,7 @@ class ChangeRouter implements ChangeObserver {
 
   missed(): void {
     this.#counter.version++;
+    this.recent.clear();
     for (const follower of this.all) follower.interrupted("gap");
   }
 }

@@ -3,7 +3,7 @@ import type { RespWriter } from "../../codec/resp-writer.ts";
 import { type Device, devicesOf } from "../../store/changes/devices.ts";
 import type { FeedKey } from "../../store/changes/key-batch.ts";
 import { encodeDigests } from "../../store/changes/key-digests.ts";
-import { SYNC_TOPIC } from "../../store/changes/sync-protocol.ts";
+import { DIGEST_BYTES, SYNC_TOPIC } from "../../store/changes/sync-protocol.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { PushedClient } from "../pushes/pushes.ts";
 import type { Ticket } from "../tickets/tickets.ts";
@@ -196,10 +196,11 @@ function writeHead(push: RespWriter, kind: string, items: number): void {
 function writeKeys(push: RespWriter, kind: string, items: number, keys: readonly FeedKey[]): void {
   writeHead(push, kind, items);
   push.array(3 * keys.length);
-  for (const { name, image, digest } of keys) {
+  const digests = encodeDigests(keys.map(({ digest }) => digest ?? 0n));
+  for (const [at, { name, image, digest }] of keys.entries()) {
     push.latin1(name);
     if (digest === undefined) push.null();
-    else push.bulk(encodeDigests([digest]));
+    else push.bulkFrom(digests, at * DIGEST_BYTES, (at + 1) * DIGEST_BYTES);
     if (image === undefined) push.null();
     else push.bulk(image);
   }

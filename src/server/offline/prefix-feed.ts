@@ -14,7 +14,6 @@ import { digestOf, patchableDigestOf, sizeOf } from "../../store/changes/key-dig
 import { imageOf } from "../../store/changes/key-image.ts";
 import { joinPatches } from "../../store/changes/key-patch.ts";
 import { CommandError } from "../../store/command.ts";
-import type { Database, Entry } from "../../store/database.ts";
 import { withoutCeiling } from "../../store/disk/ceiling.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
@@ -22,6 +21,7 @@ import type { PushedClient } from "../pushes/pushes.ts";
 import { Comparison, type FeedShare } from "./catch-up.ts";
 import { ChangedKeys } from "./changed-keys.ts";
 import { type FedKeyspace, type FeedSources, whileUnsettled } from "./feed-sources.ts";
+import type { ReadKey, RecentKeys } from "./recent-keys.ts";
 
 export type { FeedShare } from "./catch-up.ts";
 
@@ -413,18 +413,16 @@ export class PrefixFeed {
    * exceed the receiver's limit. Throws OutOfMemory, and leaves the queues unchanged.
    */
   #takeKeys(isAtOnce: boolean): FeedKey[] | undefined {
-    const store = this.#store;
-    const database = store.databases[this.#share.database]!;
+    const recent = this.#host.feedSources.recentKeys(this.#keyspace);
     // If keys change faster than the receiver reads, only a single push can complete the commit.
     const inParts = isAtOnce ? 0 : (this.#keysInParts ?? 2 * this.#changed.size);
     const pushBytes = inParts > 0 || this.#missing.length !== 0 ? PART_BYTES : Infinity;
     const keys: FeedKey[] = [];
     let [bytes, memory] = [0, 0];
     for (const name of this.#queuedNames()) {
-      const entry = database.peek(store.place(fromLatin1(name)));
-      memory += entry === 0 ? 0 : sizeOf(database, entry);
-      if (memory > this.#share.maxBytes) return undefined;
-      const key = this.#read(name, database, entry);
+      const key = this.#read(name, this.#share.maxBytes - memory, recent);
+      if (key === undefined) return undefined;
+      memory += key.memory;
       keys.push(key);
       bytes += KEY_BYTES + name.length + (key.image?.length ?? 0);
       if (bytes >= pushBytes) break;
@@ -442,22 +440,31 @@ export class PrefixFeed {
     return keys;
   }
 
-  /** Returns the patch of a key, or else its image. */
-  #read(name: string, database: Database, entry: Entry): FeedKey {
-    if (entry === 0) return { name, image: undefined };
-    const store = this.#store;
+  /** Returns the patch of a key, or else its image. Returns undefined if it exceeds `maxMemory`. */
+  #read(name: string, maxMemory: number, recent: RecentKeys | undefined): ReadKey | undefined {
+    const { needsDigests = false, needsWholeKeys } = this.#receiver;
     const patches = this.#changed.patchesOf(name);
-    if (patches !== undefined) {
-      const patch = joinPatches(patches.list);
-      if (patch.length < sizeOf(database, entry)) return { name, image: patch };
+    const known = patches === undefined ? recent?.get(this.#share.database, name) : undefined;
+    if (known !== undefined && (known.digest !== undefined || !needsDigests)) {
+      return known.memory > maxMemory ? undefined : known;
     }
+    const store = this.#store;
+    const database = store.databases[this.#share.database]!;
+    const entry = database.peek(store.place(fromLatin1(name)));
+    if (entry === 0) return { name, image: undefined, memory: 0 };
+    const memory = sizeOf(database, entry);
+    if (memory > maxMemory) return undefined;
+    const patch = patches && joinPatches(patches.list);
+    if (patch !== undefined && patch.length < memory) return { name, image: patch, memory };
     const image = imageOf(store, database, entry);
-    const { needsDigests, needsWholeKeys } = this.#receiver;
-    if (needsDigests !== true) return { name, image };
-    const digest = needsWholeKeys
-      ? digestOf(store, entry)
-      : patchableDigestOf(store, database, entry);
-    return { name, image, digest };
+    let digest: bigint | undefined;
+    if (needsDigests) {
+      digest = needsWholeKeys ? digestOf(store, entry) : patchableDigestOf(store, database, entry);
+    }
+    const key = { name, image, digest, memory };
+    // The digest of a large list depends on the receiver.
+    if (!database.isLargeList(entry)) recent?.add(database.index, key);
+    return key;
   }
 
   *#queuedNames(): Generator<string, void, void> {

@@ -159,6 +159,19 @@ describe("receivers that connect together", () => {
     );
   });
 
+  it("encode a key once, and again after each change", async () => {
+    const { client, runtime, store, load } = setUp();
+    const receivers = [await load(), await load(), await load()];
+    const reads = vi.spyOn(store.databases[0]!, "value");
+    const values = () => receivers.map(({ harness }) => harness.run("GET", "a:k"));
+    for (const value of ["first", "second"]) {
+      client.run("SET", "a:k", value);
+      await runtime.advance(1);
+      expect(values()).toEqual([value, value, value]);
+    }
+    expect(reads).toHaveBeenCalledTimes(2);
+  });
+
   it("fail or leave one by one, and take turns to load", async () => {
     const { host, runtime, newSession, fill } = setUp();
     fill(["MSET"], 2000, (at) => [`a:${at}`, at]);
