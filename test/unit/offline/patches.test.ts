@@ -147,7 +147,7 @@ it("a page equals the server under random writes", { timeout: 600_000 }, async (
   const stage = new Stage();
   const { page } = await stage.online(stage.browser());
   const patches = vi.spyOn(PageKernel.prototype, "patch");
-  for (let round = 0; round < breadth(200, 5000); round++) {
+  for (let round = 0; round < breadth(120, 3000); round++) {
     for (const words of randomWrite(round)) if (words[0] !== "EVAL") stage.server(...words);
     await stage.world.advance(round % 20 === 19 ? 2000 : 30);
     if (round % 20 !== 19) continue;

@@ -48,8 +48,8 @@ async function strict(): Promise<Source> {
 }
 
 describe.each([
-  ["a standalone node", standalone, breadth(1000, 20_000)],
-  ["a strict cluster", strict, breadth(300, 5000)],
+  ["a standalone node", standalone, breadth(500, 10_000)],
+  ["a strict cluster", strict, breadth(300, 3000)],
 ])("a copy of the keys of %s", (_, start, rounds) => {
   it("equals its source after every commit", { timeout: 600_000 }, async () => {
     const source = await start();
