@@ -59,7 +59,7 @@ import { wantedEvents, wantsCommands } from "./messages/event-classes.ts";
 import type { Migrate } from "./migration.ts";
 import { Monitors } from "./monitors.ts";
 import { ObservedCommands } from "./observed-commands.ts";
-import { FeedSources } from "./offline/feed-sources.ts";
+import type { FeedSources } from "./offline/feed-sources.ts";
 import { LASTING_PAUSE_ERROR, watchLastingPause } from "./own-connections.ts";
 import { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
@@ -136,7 +136,8 @@ export class Dispatcher implements CommandHost {
   readonly startedAt: number;
   /** Schedules long commands in time slices. */
   readonly slicer: Slicer;
-  readonly feedSources: FeedSources;
+  /** Created by the first prefix feed. */
+  feedSources: FeedSources | undefined;
   /** The scripting engine. Created when the scripting commands are loaded. */
   scripts: Scripts | undefined;
   readonly hasSearch: boolean;
@@ -213,7 +214,6 @@ export class Dispatcher implements CommandHost {
     this.shortcuts = isStandalone ? new KernelShortcuts(this) : undefined;
     this.#reader = new RequestReader(parts.store);
     this.slicer = new Slicer(runtime, parts.store);
-    this.feedSources = new FeedSources(this.slicer);
     const own = this.#keyspaceParts();
     this.ring = parts.ring?.(own);
     if (this.ring?.crossTag === undefined) rejectRequireHashTags(settings);

@@ -101,8 +101,8 @@ export interface CommandHost {
   readonly pause: Pause;
   /** Schedules long commands in time slices. */
   readonly slicer: Slicer;
-  /** The changes and scans that offline pages and replicas share. */
-  readonly feedSources: FeedSources;
+  /** The changes and scans that offline pages and replicas share. Created on first use. */
+  feedSources: FeedSources | undefined;
   /** Restricts client commands during maintenance. */
   readonly state: ServingState;
   /** Maps each database to its keyspace. */

@@ -20,7 +20,7 @@ import type { Slicer } from "../../store/slices/slicer.ts";
 import type { PushedClient } from "../pushes/pushes.ts";
 import { Comparison, type FeedShare } from "./catch-up.ts";
 import { ChangedKeys } from "./changed-keys.ts";
-import { type FedKeyspace, type FeedSources, whileUnsettled } from "./feed-sources.ts";
+import { type FedKeyspace, FeedSources, whileUnsettled } from "./feed-sources.ts";
 import type { ReadKey, RecentKeys } from "./recent-keys.ts";
 
 export type { FeedShare } from "./catch-up.ts";
@@ -29,7 +29,7 @@ export type { FeedShare } from "./catch-up.ts";
 export interface FeedHost {
   readonly runtime: Runtime;
   readonly slicer: Slicer;
-  readonly feedSources: FeedSources;
+  feedSources: FeedSources | undefined;
   readonly clients: {
     get(id: number): PushedClient | undefined;
     readonly budget?: { admitsState(bytes: number): boolean } | undefined;
@@ -108,6 +108,7 @@ const RETRY_MS = 1000;
  */
 export class PrefixFeed {
   readonly #host: FeedHost;
+  readonly #sources: FeedSources;
   readonly #keyspace: FedKeyspace;
   readonly #store: EmbeddedStore;
   readonly #share: FeedShare;
@@ -147,7 +148,9 @@ export class PrefixFeed {
    */
   constructor(host: FeedHost, session: FeedSession, share: FeedShare, receiver: FeedReceiver) {
     const { database, prefixes } = share;
+    host.feedSources ??= new FeedSources(host.slicer);
     this.#host = host;
+    this.#sources = host.feedSources;
     this.#keyspace = host.keyspaces.of(database);
     this.#store = this.#keyspace.store!;
     this.#share = share;
@@ -155,7 +158,7 @@ export class PrefixFeed {
     this.#session = session;
     const followed = withoutCovered(prefixes).map((one) => fromLatin1(one));
     this.#keys = { database, keys: [], prefixes: followed };
-    this.#leaveChanges = host.feedSources.follow(this.#keyspace, this.#keys, {
+    this.#leaveChanges = this.#sources.follow(this.#keyspace, this.#keys, {
       changed: (name, patch) => this.#noteChanged(name, patch),
       interrupted: (reason) => this.#end(this.#isReplaced ? "replaced" : reason),
     });
@@ -200,7 +203,7 @@ export class PrefixFeed {
     });
     try {
       this.#requireBudget(comparison.digests.bytes);
-      this.#host.feedSources.compare(this.#keyspace, this.#store, comparison);
+      this.#sources.compare(this.#keyspace, this.#store, comparison);
       await comparison.done;
       if (!this.isActive) return new Uint8Array(0);
       this.#requireBudget(comparison.missingBytes);
@@ -389,7 +392,7 @@ export class PrefixFeed {
 
   get #position(): FeedPosition {
     // Feeds bypass the change log, so the end of that log cannot serve as the index.
-    const index = this.#keyspace.machine?.index ?? this.#host.feedSources.version;
+    const index = this.#keyspace.machine?.index ?? this.#sources.version;
     return { commit: this.#commits, index, time: this.time };
   }
 
@@ -413,7 +416,7 @@ export class PrefixFeed {
    * exceed the receiver's limit. Throws OutOfMemory, and leaves the queues unchanged.
    */
   #takeKeys(isAtOnce: boolean): FeedKey[] | undefined {
-    const recent = this.#host.feedSources.recentKeys(this.#keyspace);
+    const recent = this.#sources.recentKeys(this.#keyspace);
     // If keys change faster than the receiver reads, only a single push can complete the commit.
     const inParts = isAtOnce ? 0 : (this.#keysInParts ?? 2 * this.#changed.size);
     const pushBytes = inParts > 0 || this.#missing.length !== 0 ? PART_BYTES : Infinity;

@@ -14,8 +14,9 @@ import { setU32, u32At } from "../../base/little-endian.ts";
 import { decodeWrite, encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
 import type { Database, Entry } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
+import { peekRecord } from "../records.ts";
 import { applyElements, ELEMENT_BYTES } from "../replication/element-frames.ts";
-import { elementFrame, recordSlices } from "../replication/record-frames.ts";
+import { collectionSlices, elementFrame } from "../replication/record-frames.ts";
 
 export const FORM = { string: 0, collection: 1, patch: 2 } as const;
 export const HEAD_BYTES = 9;
@@ -47,10 +48,12 @@ export const isPatch = (image: Uint8Array | undefined): boolean => image?.[0] ==
 
 /** Encodes a large collection in slices, so that a full table has enough memory to do so. */
 function elementsOf(store: EmbeddedStore, database: Database, entry: Entry): Uint8Array[] {
+  const key = database.key(entry);
+  const find = () => peekRecord(store, database.index, store.place(key));
   const frames =
     database.objectBytes(entry) <= SLICE_BYTES
       ? [elementFrame(store, entry)]
-      : [...recordSlices(store, database.index, database.key(entry), SLICE_BYTES)];
+      : [...collectionSlices(store, find, SLICE_BYTES)];
   // Each slice repeats the head of the collection.
   return frames.map((frame, at) =>
     decodeWrite(frame).value.subarray(at === 0 ? 0 : ELEMENT_BYTES.head),
