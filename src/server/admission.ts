@@ -141,6 +141,7 @@ const LEAVES_STATE: ReadonlyMap<string, boolean> = new Map([
   ["hello", false],
   ["ringlet|changes", false],
   ["ringlet|sync", false],
+  ["ringlet|copy", false],
 ]);
 /** The state that any connection may have, and the estimated memory of an argument as state. */
 const SMALL_STATE_BYTES = 16 * 1024;

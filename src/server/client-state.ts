@@ -22,6 +22,7 @@ import type { Subscriber } from "./messages/subscriber.ts";
 import type { PageFeed } from "./offline/page-feed.ts";
 import type { Following } from "./pushes/change-pushes.ts";
 import type { FollowedMachines } from "./pushes/followed-machines.ts";
+import type { ReplicaFeed } from "./replica/replica-feed.ts";
 import type { Ticket } from "./tickets/tickets.ts";
 import type { Tracker } from "./tracking/tracker.ts";
 import { type ValkeyLibrary, valkeyLibraryOf } from "./valkey-libraries.ts";
@@ -142,6 +143,8 @@ export class ClientState implements Client {
   pageFeed: PageFeed | undefined;
   /** The memory of the prefix feeds of an offline page or a replica. */
   feedBytes = 0;
+  /** The last feed of RINGLET COPY, which may have ended. */
+  replicaFeed: ReplicaFeed | undefined;
   /** The client's Pub/Sub subscriptions. Created on first use. */
   subscriber: Subscriber | undefined;
   /** The state of CLIENT TRACKING. Undefined while tracking is off. */
@@ -262,6 +265,7 @@ export class ClientState implements Client {
     if (protocol === 2) {
       this.follow(undefined);
       this.pageFeed?.stop();
+      this.replicaFeed?.keys.stop();
       this.followed?.leaveAll();
     }
     this.#writeFlags();

@@ -51,6 +51,7 @@ import type { MajoritySpace } from "./disk/majority-space.ts";
 import { requireLogVersion } from "./log/command-version.ts";
 import type { Proposal } from "./log/entry.ts";
 import { decodeReplies, type StrictTransaction } from "./log/transaction.ts";
+import { datasetIdOf } from "./machine/archive-source.ts";
 import type { StrictMachine } from "./machine/machine.ts";
 import { followStrictCompaction } from "./machine/memory-limits.ts";
 import { TAKE_RECORDS } from "./machine/records.ts";
@@ -160,6 +161,7 @@ export class StrictKeyspace implements Keyspace {
   readonly #framed: FramedRuns;
   readonly #lines: WaitingLines;
   #server: ServerHooks | undefined;
+  #dataset: { secret: Uint8Array | undefined; id: string | undefined } | undefined;
   #watch: CommandWatch<EmbeddedStore> | undefined;
   readonly #series: StrictSeries = {
     resume: async (session, name) => {
@@ -256,6 +258,15 @@ export class StrictKeyspace implements Keyspace {
 
   get machine(): DatabasesParts["machine"] {
     return this.#parts.machine;
+  }
+
+  /** See datasetIdOf(). */
+  get datasetId(): string | undefined {
+    const { machine } = this.#parts;
+    if (this.#dataset?.secret !== machine.secret) {
+      this.#dataset = { secret: machine.secret, id: datasetIdOf(machine) };
+    }
+    return this.#dataset?.id;
   }
 
   get store(): EmbeddedStore | undefined {

@@ -34,6 +34,7 @@ export const SERVER_ORDER: FolderOrder = {
     "messages",
     "tracking",
     "offline",
+    "replica",
     "latency/reply-measurement.ts",
     "lasting-memory.ts",
     "client-state.ts",

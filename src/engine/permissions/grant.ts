@@ -81,6 +81,11 @@ export class Grant extends Permissions implements Selector {
     return this.hasAllKeys;
   }
 
+  /** Returns false if the claim `commands` excludes the command. */
+  hasCommand(row: CommandRow): boolean {
+    return this.commands === undefined || isNamed(this.commands, row);
+  }
+
   /**
    * Commands about the node need an admin ticket, unless their row has `isForAnyTicket` or `needs`.
    */
@@ -88,7 +93,7 @@ export class Grant extends Permissions implements Selector {
     const { facts, fullName, keyspace } = row;
     if (facts.isForAnyTicket || fullName.endsWith("|help")) return true;
     if (fullName === "config|get" && args !== undefined && asksForLimits(args)) return true;
-    if (this.commands !== undefined && !isNamed(this.commands, row)) return false;
+    if (!this.hasCommand(row)) return false;
     if (this.isAdmin) return true;
     if (keyspace === undefined) {
       // MIGRATE would make the node connect to any address that the client names.

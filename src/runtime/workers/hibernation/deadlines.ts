@@ -8,7 +8,9 @@ import { DATABASES } from "../../../store/kernel/kernel.ts";
 const EVENT_CHANNELS = "__key";
 
 const followsKeys = (session: ClientState): boolean =>
-  session.following !== undefined || session.pageFeed !== undefined;
+  session.following !== undefined ||
+  session.pageFeed !== undefined ||
+  session.replicaFeed?.keys.isActive === true;
 
 function subscribesToEvents({ subscriber }: ClientState): boolean {
   if (subscriber === undefined) return false;

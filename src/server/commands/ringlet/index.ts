@@ -5,6 +5,7 @@ import { activity } from "./activity.ts";
 import { changes } from "./changes.ts";
 import { collection } from "./collection.ts";
 import { consistency } from "./consistency.ts";
+import { copy, copyAck, copyNow } from "./copy.ts";
 import { describe } from "./describe.ts";
 import { digest } from "./digest.ts";
 import { exportFile } from "./export.ts";
@@ -40,6 +41,9 @@ export const ringletCommand: SessionCommand = container(
     changes,
     collection,
     consistency,
+    copy,
+    copyAck,
+    copyNow,
     countFlags,
     incomplete,
     pipelineOrder,

@@ -7,13 +7,7 @@ import { errorText } from "../../../engine/error-text.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import type { ArgumentReader, Arguments } from "../../../store/arguments.ts";
 import type { DeviceStep } from "../../../store/changes/devices.ts";
-import {
-  DIGEST_BYTES,
-  MAX_PAGE_KEYS,
-  MAX_PAGE_PREFIXES,
-  SYNC_ERROR,
-  TAKES_PATCHES,
-} from "../../../store/changes/sync-protocol.ts";
+import { DIGEST_BYTES, TAKES_PATCHES } from "../../../store/changes/sync-protocol.ts";
 import { CommandError } from "../../../store/command.ts";
 import type { FeedShare } from "../../offline/catch-up.ts";
 import { openDevice, readCount, readStep, requireSync } from "../../offline/device-steps.ts";
@@ -21,11 +15,10 @@ import { runDeviceWrite } from "../../offline/device-write.ts";
 import { PageFeed } from "../../offline/page-feed.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET } from "./family.ts";
+import { checkDigests, readShare } from "./feed-arguments.ts";
 
 const DIGESTS = 5;
 const FIRST_PREFIX = 6;
-/** The most memory that the keys of a page may take, whatever limit the page asks for. */
-const MAX_PAGE_BYTES = 256 * 1024 * 1024;
 
 const SYNC = { ...RINGLET, flags: [...RINGLET.flags, "no_multi"] } as const;
 
@@ -54,20 +47,9 @@ export const sync: SessionCommand = subcommand(
     const isNew = args.word(3) === "new";
     const confirmed = isNew ? 0 : readCount(call, 3, "the confirmed number", 0);
     const step = { ...readStep(call), isNew, confirmed };
-    return open({ host, session }, step, readShare(call), readDigests(args));
+    return open({ host, session }, step, readShare(call, FIRST_PREFIX), readDigests(args));
   },
 );
-
-function readShare(call: SessionCall): FeedShare {
-  const { session, args } = call;
-  if (args.length - FIRST_PREFIX > MAX_PAGE_PREFIXES) {
-    throw new CommandError(
-      `${SYNC_ERROR.tooLarge} a page may have at most ${MAX_PAGE_PREFIXES} prefixes`,
-    );
-  }
-  const maxBytes = Math.min(readCount(call, 4, "max-bytes", 1), MAX_PAGE_BYTES);
-  return { database: session.database, prefixes: prefixesOf(args), maxBytes };
-}
 
 interface PageDigests {
   readonly digests: Uint8Array;
@@ -75,16 +57,9 @@ interface PageDigests {
 }
 
 function readDigests(args: Arguments): PageDigests {
-  if (args.size(DIGESTS) % DIGEST_BYTES !== 0) {
-    throw new CommandError(`ERR each digest must have ${DIGEST_BYTES} bytes`);
-  }
   const all = args.bytes(DIGESTS);
   const takesPatches = latin1(all.subarray(0, DIGEST_BYTES)) === TAKES_PATCHES;
-  const digests = takesPatches ? all.subarray(DIGEST_BYTES) : all;
-  if (digests.length > MAX_PAGE_KEYS * DIGEST_BYTES) {
-    throw new CommandError(`${SYNC_ERROR.tooLarge} a page may hold at most ${MAX_PAGE_KEYS} keys`);
-  }
-  return { digests, takesPatches };
+  return { digests: checkDigests(takesPatches ? all.subarray(DIGEST_BYTES) : all), takesPatches };
 }
 
 async function open(
