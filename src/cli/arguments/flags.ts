@@ -77,6 +77,14 @@ export const DEV_FLAGS = [
     flagOnly: true,
   },
   {
+    name: "web-port",
+    value: "number",
+    description:
+      "Web port of the first node, for createClient() and the HTTP API. The other nodes use the following ports.",
+    default: "none",
+    flagOnly: true,
+  },
+  {
     name: "strict",
     value: "yes|no",
     description:

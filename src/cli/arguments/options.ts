@@ -86,6 +86,8 @@ export interface DevOptions {
   readonly port: number;
   /** The HTTP port of the first node. */
   readonly statsPort: number;
+  /** The web port of the first node. Omitted if the nodes have none. */
+  readonly webPort?: number;
   readonly logLevel: LogLevel;
   readonly demo: (typeof DEMOS)[number];
   /** Whether all databases are strict. */
@@ -228,7 +230,7 @@ function readDev(given: GivenFlags): DevOptions {
   );
   const demo = readChoice(wanted!, DEMOS);
   const datacenters = readNumber(sites!, 1, MAX_DEV_DATACENTERS);
-  const mode = given.last(DEV_FLAGS.at(-1)!);
+  const [web, mode] = DEV_FLAGS.slice(-2).map((flag) => given.last(flag));
   const isStrict =
     mode === undefined
       ? demo === "none" && datacenters === 1
@@ -242,6 +244,7 @@ function readDev(given: GivenFlags): DevOptions {
     ...(datacenters > 1 && { datacenters }),
     port: readNumber(port!, 1, 65_535),
     statsPort: readNumber(statsPort!, 1, 65_535),
+    ...(web !== undefined && { webPort: readNumber(web, 1, 65_535) }),
     logLevel: readChoice(logLevel!, LOG_LEVELS),
     demo,
     isStrict,

@@ -47,7 +47,7 @@ export async function dev(options: DevOptions): Promise<number> {
   process.on("SIGHUP", () => {});
   const { datacenters = 1, isStrict } = options;
   const free = await findFreePorts(
-    wantedPorts(options.nodes * datacenters, options.port, options.statsPort),
+    wantedPorts(options.nodes * datacenters, options.port, options.statsPort, options.webPort),
   );
   for (const message of free.messages) print(message);
   const link = new DatacenterLink();
@@ -145,6 +145,7 @@ function introduction(nodes: readonly DevNode[], datacenters: number): string {
     "Delay the link:  type delay 60 for 60 ms each way between the datacenters.",
     `Cut the link:    type cut to isolate ${last.plan.datacenter}, and heal to reconnect it.`,
   ];
+  const webUrls = nodes.map(({ plan }) => `ws://${DEV_HOST}:${plan.ports.web}`).join(", ");
   const runs =
     nodes.length === 1
       ? "One node is running."
@@ -153,6 +154,7 @@ function introduction(nodes: readonly DevNode[], datacenters: number): string {
     `\n${wrap(`${runs} The data is in temporary directories, which are deleted on exit.`)}\n`,
     table,
     `Connect:         npx ringlet cli -p ${first!.plan.ports.clients}`,
+    ...(first!.plan.ports.web === undefined ? [] : [`Web clients:     ${webUrls}`]),
     `Open console:    http://${DEV_HOST}:${first!.plan.ports.stats}/`,
     `Show status:     type status here, or run npx ringlet status --stats ${DEV_HOST}:${first!.plan.ports.stats}`,
     `Kill node ${number}:     type kill ${number} here, or run in another terminal: ${killCommand(last.pid)}`,

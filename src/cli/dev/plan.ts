@@ -16,6 +16,7 @@ export interface NodePorts {
   readonly clients: number;
   readonly peers: number;
   readonly stats: number;
+  readonly web?: number;
   /** With several datacenters, the port of the relay through which peers connect. */
   readonly relay?: number;
 }
@@ -31,13 +32,19 @@ export interface PlannedNode {
 }
 
 /** Returns the preferred ports of each node. */
-export function wantedPorts(nodes: number, firstPort: number, firstStatsPort: number): NodePorts[] {
+export function wantedPorts(
+  nodes: number,
+  firstPort: number,
+  firstStatsPort: number,
+  firstWebPort?: number,
+): NodePorts[] {
   // With more than ten nodes, the default offset would make peer ports overlap client ports.
   const offset = Math.max(PEER_PORT_OFFSET, nodes);
   return Array.from({ length: nodes }, (_, i) => ({
     clients: firstPort + i,
     peers: firstPort + offset + i,
     stats: firstStatsPort + i,
+    ...(firstWebPort !== undefined && { web: firstWebPort + i }),
   }));
 }
 
@@ -84,6 +91,7 @@ export function planNodes(
       at(ports.clients),
       "--stats-listen",
       at(ports.stats),
+      ...(ports.web === undefined ? [] : ["--web-listen", at(ports.web)]),
       "--console-data",
       "yes",
       "--cluster-name",

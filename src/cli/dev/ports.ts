@@ -21,12 +21,13 @@ export async function findFreePorts(wanted: readonly NodePorts[]): Promise<FreeP
     return free;
   };
   const ports: NodePorts[] = [];
-  for (const [i, { clients, peers, stats }] of wanted.entries()) {
+  for (const [i, { clients, peers, stats, web }] of wanted.entries()) {
     const node = `node ${i + 1}`;
     ports.push({
       clients: await find(clients, `clients of ${node} connect to`),
       peers: await find(peers, `peers of ${node} connect to`),
       stats: await find(stats, `${node} serves HTTP on`),
+      ...(web !== undefined && { web: await find(web, `web clients of ${node} connect to`) }),
     });
   }
   return { ports, messages };
