@@ -55,6 +55,9 @@ const APART = {
   msgpack: "collections/codec/msgpack",
 };
 
+/** The module that ringlet/replica shares with the client, so that both have one RingletError. */
+const SHARED_WITH_REPLICA = { errors: "base/errors" };
+
 /**
  * Modules that the CLI loads at startup, and the library only on first use. Without a file of their
  * own they would be part of the CLI's entry point.
@@ -125,12 +128,19 @@ async function bundleLibrary() {
     { name: "codec-wasm", modules: new Set([`${WASM_PREFIX}codec`]) },
     ...filesOfNode(),
   ];
-  const entries = { ...EXPORTS, ...APART, ...SHARED_WITH_CLI, main: "cli/main" };
+  const entries = {
+    ...EXPORTS,
+    ...APART,
+    ...SHARED_WITH_CLI,
+    ...SHARED_WITH_REPLICA,
+    main: "cli/main",
+  };
   const code = await joined(entries, files, plugins);
   requireLibraryWithoutCli(code);
   const chunks = [...code, await offlinePage(), await wsAsModule(), ...optionalImporters()];
   chunks.push(...(await testClient("ioredis")), ...(await testClient("redis")));
   chunks.push(await reactHook(), ...(await localDatabase()), await playgroundPage());
+  chunks.push(...(await replica()));
   chunks.push(await workersClient(), workersOnNode(code));
   return chunks;
 }
@@ -420,6 +430,41 @@ async function localDatabase() {
       entryFileNames: "lib/local.js",
       chunkFileNames: "lib/local-[name]-[hash].js",
       codeSplitting: { groups: [{ name: "core", tags: ["$initial"] }] },
+      comments: false,
+      minify: true,
+      postBanner: noticesOf,
+    },
+  });
+  return output;
+}
+
+/**
+ * Bundles ringlet/replica into minified files of its own, because the shared chunks would add all
+ * commands that write to an application's bundle.
+ */
+async function replica() {
+  const errors = join(dist, `${SHARED_WITH_REPLICA.errors}.js`);
+  const shareErrors = {
+    name: "share-errors",
+    filters: { resolveId: { id: /errors\.js$/ } },
+    resolveId: (specifier, importer) =>
+      join(dirname(importer), specifier) === errors
+        ? { id: "./errors.js", external: "absolute" }
+        : undefined,
+  };
+  const { output } = await build({
+    input: {
+      replica: join(dist, "runtime/web/replica/exports.js"),
+      "workers-replica": join(dist, "runtime/workers/replica.js"),
+    },
+    platform: "browser",
+    plugins: [shareErrors, keepNamesOfSubclasses(), await inlineLayouts(dist)]
+      .map(mustApply)
+      .concat(leaveWasm()),
+    write: false,
+    output: {
+      entryFileNames: "lib/[name].js",
+      chunkFileNames: "lib/replica-[hash].js",
       comments: false,
       minify: true,
       postBanner: noticesOf,

@@ -19,7 +19,7 @@ export type { LiveQuery, LiveResult, LiveSource, LocalLiveOptions };
 type Source = LiveSource | null | undefined;
 
 /**
- * Runs a read command on a local database or an offline page, and renders the component again when
+ * Runs a read command on a local database, an offline page or a replica, and renders the component again when
  * the reply changes. Stored strings are returned as text, unless `as` selects another format.
  *
  * The command and the options are compared by value, so they can be written inline. The status is
@@ -84,7 +84,7 @@ function queryOf(
   }
   if (typeof db.live !== "function") {
     throw new TypeError(
-      "useRead() needs a database from openLocal() or a page from openPage(): await the promise, and pass undefined until it has resolved",
+      "useRead() needs a database from openLocal(), a page from openPage() or the replica of a client: await the promise, and pass undefined until it has resolved",
     );
   }
   try {

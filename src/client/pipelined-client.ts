@@ -67,6 +67,8 @@ export interface PushListener {
   readonly ended: (error: RingletError) => void;
   /** Called when the connection has logged in with a new ticket, which can end the pushes. */
   readonly renewed?: () => void;
+  /** Returns true while missing pushes do no harm, so that the member needs no pings. */
+  readonly isIdle?: () => boolean;
 }
 
 /** The waiter list is compacted after this many waiters have been answered. */

@@ -1,5 +1,9 @@
 /** The client behind createClient() and edge nodes. It reaches a node or cluster over WebSockets. */
+import { SettingError } from "../base/settings/setting-error.ts";
+import type { Introduce } from "../client/client-connections.ts";
 import { NodeClient } from "../client/node-client.ts";
+import type { Replica } from "../client/replica-api.ts";
+import type { ReplicaFactory, ReplicaHook } from "../client/replica-hook.ts";
 import type { AnyFormat } from "../client/reply-format.ts";
 import { EdgeConnections, type EdgeConnectionsParts } from "./edge-connections.ts";
 import { FollowedKeys, type FollowOptions } from "./followed-keys.ts";
@@ -11,6 +15,7 @@ export interface RemoteClientParts extends EdgeConnectionsParts {
   readonly database?: number | undefined;
   /** The format of the calls that have no option `as`. */
   readonly as?: AnyFormat | undefined;
+  readonly replica?: ReplicaFactory | undefined;
 }
 
 /**
@@ -22,14 +27,27 @@ export interface RemoteClientParts extends EdgeConnectionsParts {
  */
 export class RemoteClient<F extends AnyFormat = "bytes"> extends NodeClient<F> {
   protected readonly edgeConnections: EdgeConnections;
+  readonly #replica: (Replica & ReplicaHook) | undefined;
 
   constructor(parts: RemoteClientParts) {
     const connections = new EdgeConnections(parts, () => this.open());
     const { runtime, name = "web", database, as } = parts;
     // The dialer passes the password to each handshake.
     const password = () => "";
-    super({ runtime, name, database, as, password, connect: connections.open.bind(connections) });
+    const connect = (introduce: Introduce, isMain: boolean) => {
+      const opened = connections.open(introduce, isMain);
+      return this.#replica?.wrap(opened, isMain) ?? opened;
+    };
+    super({ runtime, name, database, as, password, connect });
     this.edgeConnections = connections;
+    const main = () => this.connections.shared({});
+    this.#replica = parts.replica?.attach({ runtime, codec: parts.codec, main });
+  }
+
+  /** The local copy. Throws RingletError BAD_SETTING if the client has no option `replica`. */
+  get replica(): Replica {
+    if (this.#replica !== undefined) return this.#replica;
+    throw new SettingError("replica", "pass replica() from ringlet/replica to createClient()");
   }
 
   /**
@@ -58,6 +76,7 @@ export class RemoteClient<F extends AnyFormat = "bytes"> extends NodeClient<F> {
    * OUTCOME_UNKNOWN, because they may have been applied.
    */
   override async close(): Promise<void> {
+    this.#replica?.close();
     await super.close();
     this.edgeConnections.close();
   }

@@ -262,7 +262,8 @@ export class ResumedConnection implements NodeConnection {
       patienceMs = Math.max(patienceMs, request.patienceMs);
       hasScript ||= request.hasScript;
     }
-    return { patienceMs, hasScript, isListening: this.#listeners.size !== 0 };
+    const isListening = [...this.#listeners.values()].some(({ isIdle }) => !isIdle?.());
+    return { patienceMs, hasScript, isListening };
   }
 
   #logIn(client: MemberStream, password: string): void {

@@ -12,8 +12,8 @@ import {
   wholeNumber,
 } from "../base/options/readers.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
+import { checkPrefixes } from "../client/prefixes.ts";
 import { type AnyFormat, REPLY_FORMATS } from "../client/reply-format.ts";
-import { MAX_PAGE_PREFIXES } from "../store/changes/sync-protocol.ts";
 import { MAX_DATABASES } from "../store/kernel/kernel.ts";
 
 export interface OfflinePageOptions {
@@ -63,16 +63,14 @@ export interface PageOptions {
  */
 export function readPageOptions(options: unknown, others: OptionTable = {}): PageOptions {
   const read = readOptions({ ...others, ...READERS }, options, NAMING);
-  const { connect: addresses = [], prefixes = [] } = read;
+  const { connect: addresses = [] } = read;
   if (addresses.length === 0) {
     throw new SettingError(
       "connect",
       "the server's address is required, as in wss://host:port. For a database without a server, use openLocal() from ringlet/local",
     );
   }
-  if (prefixes.length === 0) {
-    throw new SettingError("prefixes", 'at least one key prefix is required, as in ["todo:"]');
-  }
+  const prefixes = checkPrefixes(read.prefixes);
   for (const address of addresses) {
     if (URL.canParse(address) && /^wss?:$/.test(new URL(address).protocol)) continue;
     throw new RingletError(
@@ -80,24 +78,15 @@ export function readPageOptions(options: unknown, others: OptionTable = {}): Pag
       `${address} is not a valid server address: use ws://host:port or wss://host:port`,
     );
   }
-  if (prefixes.length > MAX_PAGE_PREFIXES) {
-    throw new SettingError("prefixes", `expected at most ${MAX_PAGE_PREFIXES} prefixes`);
-  }
-  const pattern = prefixes.find((prefix) => prefix.endsWith("*"));
-  if (pattern !== undefined) {
-    const advice = `use ${JSON.stringify(pattern.replace(/\*+$/, ""))}`;
-    throw new SettingError("prefixes", `a prefix is not a pattern, so omit the *: ${advice}`);
-  }
   if (!read.name?.trim()) {
     throw new SettingError(
       "name",
       'the name of the storage is required. Use one for each user, as in "todo-ada", so that the next user of the browser cannot read the data. Pages that were opened without a name have their data and unsent writes under the name "ringlet"',
     );
   }
-  const distinct = [...new Set(prefixes)].sort();
   return {
     addresses,
-    prefixes: distinct.filter((a) => !distinct.some((b) => a !== b && a.startsWith(b))),
+    prefixes,
     password: read.password ?? (() => ""),
     name: read.name,
     database: read.database ?? 0,

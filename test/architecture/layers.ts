@@ -27,6 +27,7 @@ export const LAYERS = [
   "node-lifecycle",
   "edge",
   "offline",
+  "replica",
   "scripts",
   "strict",
   "server",

@@ -27,7 +27,7 @@ export interface LiveQuery<T> {
   readonly getSnapshot: () => LiveResult<T>;
 }
 
-/** A local database or an offline page. `Options` are its options apart from `as`. */
+/** A local database, an offline page or a replica. `Options` are its options apart from `as`. */
 export interface LiveSource<Options = unknown> {
   /**
    * Creates a live query: a read command that runs again when one of its keys changes. Stored

@@ -33,6 +33,11 @@ export class LiveQueries {
     this.#watch = watch;
   }
 
+  /** The keys of the queries that have subscribers. */
+  get keys(): string[] {
+    return [...this.#byKey.keys()];
+  }
+
   create(parts: QueryParts): LiveQuery<unknown> {
     const query = new Query(parts);
     /** The value of #version when the query last ran without a subscriber. */

@@ -4,6 +4,8 @@ import { type OptionReader, readOptions, wrongOption } from "../../base/options/
 import { callable } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import type { As, AsBytes, AsOrBytes, DefaultFormat } from "../../client/call-options.ts";
+import type { ReplicaOption } from "../../client/replica-api.ts";
+import type { ReplicaFactory } from "../../client/replica-hook.ts";
 import type { AnyFormat } from "../../client/reply-format.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import { REMOTE_READERS, type RemoteOptions, urls } from "../../edge/edge-options.ts";
@@ -31,6 +33,8 @@ export interface CreateClientOptions extends RemoteOptions {
    * from the `ws` package.
    */
   readonly WebSocket?: WebSocketClass | undefined;
+  /** The result of replica() from `ringlet/replica`. Reads of its prefixes then run locally. */
+  readonly replica?: ReplicaOption | undefined;
 }
 
 /** Validators for the options that clients and edge nodes have in common. */
@@ -51,6 +55,10 @@ const READERS = {
   ...REMOTE_READERS,
   ...WEB_READERS,
   object: objectState,
+  replica: (value: unknown, at: string) => {
+    if ((value as Partial<ReplicaFactory>).attach !== undefined) return value as ReplicaFactory;
+    throw wrongOption(at, "the result of replica() from ringlet/replica", value);
+  },
 } as const;
 
 const NAMING = { alsoCalled: { requirepass: "password", connect: "url" } } as const;
@@ -109,6 +117,12 @@ export function clientMaker(
       password,
     };
     if (object !== undefined) return new RemoteClient({ ...parts, idleTimeoutMs: OBJECT_IDLE_MS });
+    if (withoutSocket !== undefined && parts.replica !== undefined) {
+      throw new SettingError(
+        "replica",
+        "a Worker cannot keep a connection between requests, so it cannot have a replica: create the client in a Durable Object, and pass its ctx as the option object",
+      );
+    }
     return withoutSocket?.(parts) ?? new RemoteClient(parts);
   };
 }
