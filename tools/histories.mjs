@@ -3,7 +3,8 @@
 //   npm run histories -- [--seed N] [--runs N] [--ms N] [--keep-going]
 //
 // With --strict, runs short histories of strict databases, each with one or two faults. With
-// --offline, runs offline pages against a standalone node, or with --strict against a cluster. With
+// --offline, runs offline pages against a standalone node, or with --strict against a cluster.
+// --replica does the same for clients with replicas. With
 // --users, changes ACL users while members restart. With --shards, splits a strict shard under load,
 // with a fault at one step of the split. With --autopilot, deploys, scales and kills the instances
 // of a self-managing cluster. With --bootstrap, only lets them compete to create the cluster. --log
@@ -26,6 +27,7 @@ import {
   runOperators,
   SEEDS_PER_ROUND,
 } from "../build/sim/operators/operators-run.js";
+import { runReplicas } from "../build/sim/replica/replica-run.js";
 import { shardsRunner } from "../build/sim/shards/shards-run.js";
 import { runRestarts } from "../build/sim/strict/restarts-run.js";
 import { runStrict, SHORT_MS } from "../build/sim/strict/strict-run.js";
@@ -57,6 +59,7 @@ const { values } = parseArgs({
     action: { type: "string", multiple: true },
     restarts: { type: "boolean", default: false },
     shards: { type: "boolean", default: false },
+    replica: { type: "boolean", default: false },
     strict: { type: "boolean", default: false },
     users: { type: "boolean", default: false },
   },
@@ -106,6 +109,14 @@ async function offlineHistory(seed) {
   const problems = report.problems.map(({ checker, text }) => `${checker}: ${text}`);
   const { writes, unanswered, sometimes } = report;
   return { problems, operations: writes, unanswered, faults: sometimes.entries() };
+}
+
+async function replicaHistory(seed) {
+  const mode = values.strict ? "strict" : "standalone";
+  const report = await runReplicas({ seed, mode, platform, settle, loadTypes, lua: loadLua });
+  const problems = report.problems.map(({ checker, text }) => `${checker}: ${text}`);
+  const { localReads, sometimes } = report;
+  return { problems, operations: localReads, unanswered: 0, faults: sometimes.entries() };
 }
 
 async function usersHistory(seed) {
@@ -188,6 +199,7 @@ async function historiesOf(seed) {
   }
   if (values.shards) return [await shardsHistory(seed)];
   if (values.users) return [await usersHistory(seed)];
+  if (values.replica) return [await replicaHistory(seed)];
   if (values.offline) return [await offlineHistory(seed)];
   if (values.strict) return [await strictHistory(seed)];
   // In every second history, members join and leave.

@@ -24,6 +24,7 @@ const BUDGETS = {
   "the codec with key positions in a browser": 32_880,
   "the codec in a Worker": 33_700,
   "an edge node with collections": 72_600,
+  "a client with a replica": 240_000,
   "a node in a Durable Object": 756_500,
   "a node from ringlet/workers/standalone": 630_200,
   "a node with search in a Durable Object": 709_900,
@@ -44,6 +45,7 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const CODEC = '{ loadCodec } from "ringlet/codec"';
 const KEY_POSITIONS = '{ keyPositions } from "ringlet/codec"';
 const EDGE_NODE = '{ createNode } from "ringlet/web"';
+const REPLICA = '{ replica } from "ringlet/replica"';
 const COLLECTIONS =
   '{ defineCell, defineList, defineMap, defineOnce, defineSet } from "ringlet/collections"';
 const NODE = '{ nodeObject } from "ringlet/workers"';
@@ -65,6 +67,7 @@ const MEASURES: Record<Name, (context: TestContext) => number | Promise<number>>
   "the codec with key positions in a browser": () => pageSize([CODEC, KEY_POSITIONS]),
   "the codec in a Worker": upload([CODEC], ["codec"]),
   "an edge node with collections": () => pageSize([EDGE_NODE, COLLECTIONS]),
+  "a client with a replica": () => pageSize(['{ createClient } from "ringlet/web"', REPLICA]),
   "a node in a Durable Object": upload([NODE], [...OBJECT_WASM, "kernel"]),
   "a node from ringlet/workers/standalone": upload([STANDALONE], OBJECT_WASM),
   "a node with search in a Durable Object": upload(
