@@ -48,6 +48,7 @@ import { MissingProgramError, needPrograms, Processes } from "./processes.ts";
 import { programsBench } from "./programs.ts";
 import { proxyBench } from "./proxy-throughput.ts";
 import { publish, publishedTables } from "./published.ts";
+import { replicaBench } from "./replica.ts";
 import { moment, resultsPage } from "./results.ts";
 import { ringRemovalsBench } from "./ring-removals.ts";
 import { ringSizeBench } from "./ring-size.ts";
@@ -254,6 +255,8 @@ async function run(
       return firstUseBench(options);
     case "http":
       return httpBench(processes, options, say);
+    case "replica":
+      return replicaBench(processes, options, say);
     case "web-socket":
       return webSocketBench(processes, options, say);
     case "worker-start":

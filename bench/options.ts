@@ -57,6 +57,7 @@ export const SECTIONS = [
   "local-storage",
   "http",
   "web-socket",
+  "replica",
   "worker-start",
   "cache",
   "codec",
