@@ -96,7 +96,7 @@ const CONTROLS: Record<string, Control> = {
   "the server does not check a new ticket": {
     file: "server/replica/replica-feed.ts",
     from: "this.#session = session",
-    to: "this.#session = { ...session, permissions: session.permissions, authenticated: true }",
+    to: "this.#session = { id: session.id, authenticated: true }",
     faults: ["revoked rights"],
     checker: "rights",
   },

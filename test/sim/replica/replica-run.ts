@@ -71,7 +71,7 @@ class ReplicaRun {
       maxStaleMs: this.#maxStaleMs,
       leases: new Map(),
     };
-    this.#users = ["ann", "bob", "cy"].map((name, at) => new User(parts, name, at));
+    this.#users = ["ann", "bob", "cy"].map((name, at) => new User(parts, name, at, name === "cy"));
     const work = [this.#injectFaults(), ...this.#users.map((user) => this.#use(user))];
     if (!(await this.#finish("the faults to end", Promise.all(work)))) return;
     if (!(await this.#finish("the copies to be fresh", this.#compare()))) return;

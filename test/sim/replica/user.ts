@@ -46,12 +46,15 @@ export class User {
   dueResets = 0;
   /** While this is true, new tickets do not cover the prefix. */
   isRevoked = false;
+  /** True if the user only reads the counters, so that no remote call delays its barriers. */
+  readonly #isReader: boolean;
   readonly #parts: UserParts;
   readonly #random: Random;
   /** When the last ticket that covers the prefix expires, in simulated ms. */
   #allowedUntilMs = 0;
 
-  constructor(parts: UserParts, name: string, first: number) {
+  constructor(parts: UserParts, name: string, first: number, isReader: boolean) {
+    this.#isReader = isReader;
     const { scene, checker, maxStaleMs } = parts;
     this.name = name;
     this.#parts = parts;
@@ -70,7 +73,7 @@ export class User {
   /** Starts one action, without waiting for its end. */
   act(others: readonly User[]): void {
     if (this.app.process.isPaused) return;
-    const choice = this.#random.below(20);
+    const choice = this.#isReader ? 20 : this.#random.below(20);
     if (choice < 3) this.write(this.#random.pick(others));
     else if (choice < 5) this.#run(this.#readOutside());
     else if (choice < 6) this.#run(this.#lease());
@@ -105,7 +108,7 @@ export class User {
     if (atMs > this.#allowedUntilMs + maxStaleMs) {
       checker.report("rights", `${this.name} read locally without a ticket at ${atMs} ms`);
     }
-    for (const { reply, isLocal } of LEASES.map(read)) {
+    for (const { reply, isLocal } of this.#isReader ? [] : LEASES.map(read)) {
       const checkLease = (value: unknown) => {
         const endMs = (leases.get(String(value)) ?? atMs) + LEASE_MS + LEASE_MARGIN_MS;
         if (atMs > endMs) checker.report("expiry", `${this.name} read ${value} at ${atMs} ms`);
