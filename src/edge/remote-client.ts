@@ -21,9 +21,10 @@ export interface RemoteClientParts extends EdgeConnectionsParts {
 /**
  * A client that reconnects automatically, fails over between members and renews its ticket.
  *
- * Reads that were in flight when a connection was lost are retried. So is a write, if the member
- * recognizes it and therefore applies it once: the same process does, and any member of a strict
- * cluster. Otherwise the write rejects with OUTCOME_UNKNOWN, as does a transaction in flight.
+ * Reads that were in flight when a connection was lost are retried. An edge node, or a client with
+ * several addresses, also retries a write if the member recognizes it and therefore applies it once:
+ * the same process does, and any member of a strict cluster. Otherwise the write rejects with
+ * OUTCOME_UNKNOWN, as does a transaction in flight.
  */
 export class RemoteClient<F extends AnyFormat = "bytes"> extends NodeClient<F> {
   protected readonly edgeConnections: EdgeConnections;

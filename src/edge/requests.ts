@@ -8,7 +8,7 @@ import { mayBlock } from "../client/shared-commands.ts";
 /**
  * How a command is handled if the connection is lost before its reply arrives.
  * - read: sent again, because it changes nothing.
- * - write: sent again with the same sequence number, but only to the same member process.
+ * - write: sent again if it has a sequence number that the member recognizes.
  * - transaction: fails with OUTCOME_UNKNOWN, because members do not deduplicate transactions.
  * - connection: fails, because it refers to the state of the lost connection.
  */

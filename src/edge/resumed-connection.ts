@@ -29,7 +29,8 @@ import { EdgeRequest, outcomeUnknown } from "./requests.ts";
 export interface ConnectionRules {
   /**
    * True to reconnect even if nothing waits for the connection, and to let calls wait for
-   * OFFLINE_TIMEOUT_MS however long the outage has lasted.
+   * OFFLINE_TIMEOUT_MS however long the outage has lasted. Writes are then numbered even if there
+   * is only one address.
    */
   readonly staysConnected?: boolean;
   /** If set, a stream is closed after this many ms without calls or listeners. */
@@ -80,13 +81,12 @@ export class ResumedConnection implements NodeConnection {
   readonly #numbered = new Set<EdgeRequest>();
   #lastNumber = 0;
   /**
-   * The name of the series that the numbers belong to. Undefined if the member does not deduplicate
-   * writes.
+   * The name of the series that the numbers belong to. Undefined if writes are not numbered.
    */
   #series: string | undefined;
   /**
-   * The progress of RINGLET RESUME on the current stream. It is "needed" if the handshake has
-   * omitted the command or got a temporary error, and the next write then sends it.
+   * The progress of RINGLET RESUME on the current stream. It is "needed" if the handshake got a
+   * temporary error, and the next write then sends the command again.
    */
   #resumption: "pending" | "needed" | "done" = "pending";
   readonly #listeners = new Map<string, PushListener>();
@@ -269,12 +269,11 @@ export class ResumedConnection implements NodeConnection {
   #logIn(client: MemberStream, password: string): void {
     const { introduce, dialer, staysConnected } = this.#parts;
     introduce(client, password);
-    // A series costs a write in a strict cluster, so a connection that only reads starts none,
-    // unless the reply must show whether another member would serve it better.
-    const hasWrite = [...this.#waiting].some(({ kind }) => kind === "write");
-    if (hasWrite || staysConnected || dialer.addressCount > 1) this.#resume(client);
+    // Members run the numbered writes of a connection one at a time, which is much slower than a
+    // pipeline. Only edge nodes and clients that can fail over accept that cost.
+    if (staysConnected || dialer.addressCount > 1) this.#resume(client);
     else {
-      this.#resumption = "needed";
+      this.#resumption = "done";
       client.send(["PING"], () => this.#opened(client), ignored);
     }
   }

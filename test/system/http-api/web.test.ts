@@ -284,7 +284,9 @@ describe("createClient() of ringlet/web", () => {
       /blocked_clients:1/.test(await client.execute(["INFO"], { as: "text" })),
     );
     await post("/", ["CLIENT", "KILL", "TYPE", "normal"]);
-    await expect(waits).rejects.toMatchObject({ code: "NOT_RUN" });
+    await expect(waits).rejects.toMatchObject({ code: "OUTCOME_UNKNOWN" });
+    // The client may not have noticed yet that its main connection is closed too. A read is resent.
+    expect(await client.get("web", { as: "text" })).toBe("1");
     expect(await client.execute(["INCR", "web"])).toBe(2);
   });
 

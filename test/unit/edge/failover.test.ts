@@ -224,6 +224,48 @@ describe("without a reachable address", () => {
   });
 });
 
+describe("concurrent writes whose replies are lost", () => {
+  /** Sends 200 increments and a read, and cuts the connection before a reply arrives. */
+  async function interrupt(addresses: string[]) {
+    const { client, advance, connections, cut, direct } = await connected(addresses);
+    // Each numbered write takes several microtasks, and one advance() runs only so many.
+    const drain = async () => {
+      for (let round = 0; round < 10; round++) await advance(100);
+    };
+    const { near } = connections[0]!;
+    near.held = [];
+    const writes = Array.from({ length: 200 }, () => watch(client.execute(["INCR", "n"])));
+    const read = watch(client.get("n"));
+    await drain();
+    const appliedBefore = direct.run("GET", "n");
+    near.destroy();
+    cut();
+    await drain();
+    const isNumbered = /ringlet\|(once|resume)/.test(String(direct.run("INFO", "commandstats")));
+    return { writes, read, appliedBefore, applied: direct.run("GET", "n"), isNumbered };
+  }
+
+  it("are plain commands with one address, and fail without being resent", async () => {
+    expect(await interrupt(["a"])).toEqual({
+      writes: Array(200).fill({ code: "OUTCOME_UNKNOWN" }),
+      read: { value: "200" },
+      appliedBefore: "200",
+      applied: "200",
+      isNumbered: false,
+    });
+  });
+
+  it("are numbered with several addresses, and return their original replies", async () => {
+    expect(await interrupt(["a", "b"])).toEqual({
+      writes: Array.from({ length: 200 }, (_, index) => ({ value: index + 1 })),
+      read: { value: "200" },
+      appliedBefore: "128",
+      applied: "200",
+      isNumbered: true,
+    });
+  });
+});
+
 it("the number of pending calls is limited only during an outage", async () => {
   const { client, advance, refusing, cut } = await connected(["a"]);
   const burst = () => Array.from({ length: 10_001 }, () => client.get("n")).map(watch);
