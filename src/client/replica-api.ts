@@ -19,8 +19,9 @@ export interface Replica extends LiveSource {
   /** The reason for the state "refused". */
   readonly error: RingletError | undefined;
   /**
-   * Resolves when reads are local. The client works without waiting for it. It stays pending while
-   * the server is unreachable, and rejects with one of these codes, or with that of a failed login:
+   * Resolves when reads are local. The client works without waiting for it. If the server is
+   * unavailable for ten seconds, it rejects with that error, such as DIAL_FAILED, and can be awaited
+   * again. It rejects at once with one of these codes, or with that of a failed login:
    * - NOSYNC: the server cannot send a copy, because it is a ring, has shards or is too old.
    * - TOOLARGE: the keys exceed `maxBytes`, or there are more than 100,000.
    * - NOPERM: the user or ticket may not read all keys under the prefixes.

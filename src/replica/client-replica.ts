@@ -43,6 +43,8 @@ const UNUSED_MS = 60_000;
 const RETRY_MS = { reconnectMinMs: 100, reconnectMaxMs: 5000 } as const;
 const STABLE_MS = 5000;
 const LASTING_RETRY_MS = 60_000;
+/** After `ready` has waited for this many ms, it rejects with the next temporary failure. */
+const READY_MS = 10_000;
 /** The token of a client that does not know its position. No copy has reached it. */
 const LATEST = "latest";
 
@@ -67,7 +69,9 @@ export class ClientReplica implements Replica, ReplicaHook {
   #links = 0;
   #known: CopyPosition | undefined;
   #denied: ReadonlySet<string> = new Set();
-  #ready: { promise: Promise<void>; settle: (error?: RingletError) => void } | undefined;
+  #ready:
+    | { since: number; promise: Promise<void>; settle: (error?: RingletError) => void }
+    | undefined;
   /** Undefined while the replica is idle. */
   #ticker: Timer | undefined;
   /** Requests the next feed or, in the idle mode, ends the present one. */
@@ -123,7 +127,7 @@ export class ClientReplica implements Replica, ReplicaHook {
       const promise = new Promise<void>((resolve, reject) => {
         settle = (error) => (error === undefined ? resolve() : reject(error));
       });
-      this.#ready = { promise, settle };
+      this.#ready = { since: this.#client.runtime.monotonic(), promise, settle };
     }
     return this.#ready.promise;
   }
@@ -312,6 +316,7 @@ export class ClientReplica implements Replica, ReplicaHook {
     const delayMs = refusal && isLasting(refusal) ? LASTING_RETRY_MS : this.#backoff.next(runtime);
     this.#notBefore = now + delayMs;
     if (refusal !== undefined) this.#refuse(refusal);
+    else if (now - (this.#ready?.since ?? now) > READY_MS) this.#settleReady(cause);
     this.#timer?.cancel();
     if (this.#ticker !== undefined) this.#timer = runtime.after(delayMs, () => this.#connect());
     this.#stop();

@@ -1,7 +1,9 @@
 // Tests the rules of a replica against real nodes in simulated time.
 import { describe, expect, it } from "vitest";
+import type { ClientConnections } from "../../../src/client/client-connections.ts";
 import type { LiveResult } from "../../../src/client/live/live-api.ts";
 import { readReplicaOptions } from "../../../src/replica/replica-options.ts";
+import { breadth } from "../../breadth.ts";
 import { PASSWORD } from "../../sim/replica/scene.ts";
 import { stage } from "./staged.ts";
 
@@ -160,7 +162,7 @@ describe("a replica", () => {
     ]);
   });
 
-  it.each(["standalone", "strict"] as const)(
+  it.each(breadth<readonly ("standalone" | "strict")[]>(["standalone"], ["standalone", "strict"]))(
     "reads expired keys and fields locally once a %s server has removed them",
     async (mode) => {
       const { open, read, write, world } = await stage({ mode });
@@ -196,6 +198,16 @@ describe("a replica", () => {
     await write("SET", "r:a", "2");
     await run(app.db.replica.ready);
     expect(await read(app, "GET", "r:a")).toEqual(["local", "2"]);
+  });
+
+  it("rejects `ready` while the server is down, and loads when it is back", async () => {
+    const { scene, cluster, run } = await stage();
+    cluster.nodes[0]!.crash("process");
+    const { replica } = scene.application("one", { replica: { prefixes: "r:" } }).db;
+    await expect(run(replica.ready)).rejects.toMatchObject({ code: "DIAL_FAILED" });
+    cluster.nodes[0]!.start();
+    await run(replica.ready);
+    expect(replica.state).toBe("fresh");
   });
 
   it("rejects `ready` and later calls when its client is closed", async () => {
@@ -370,6 +382,26 @@ describe("a live query", () => {
       );
     }
   });
+});
+
+it("the server refuses invalid requests of a replica", async () => {
+  const { other, run } = await stage();
+  // execute() does not send commands that change the state of a connection.
+  const connection = (Reflect.get(other, "connections") as ClientConnections).shared({});
+  const ask = (...words: (string | number)[]) =>
+    run(new Promise((resolve) => connection.send(["RINGLET", ...words], resolve, resolve)));
+  for (const [text, ...words] of [
+    ["the id must be", "COPY", -1, 1024, "", "r:"],
+    ["max-bytes must be", "COPY", 1, 0, "", "r:"],
+    ["each digest must have 8 bytes", "COPY", 1, 1024, "short", "r:"],
+    ["at most 256 prefixes", "COPY", 1, 1024, "", ...Array.from({ length: 257 }, (_, at) => at)],
+    ["syntax error", "COPY-ACK", "GO"],
+    ["syntax error", "COPY-NOW", "SOON"],
+    ["invalid position", "COPY-NOW", "LATEST", "a.b"],
+  ] as [string, ...(string | number)[]][]) {
+    expect(await ask(...words)).toEqual({ type: "error", text: expect.stringContaining(text) });
+  }
+  expect(await ask("COPY-ACK", "STOP")).toMatchObject({ text: "OK" });
 });
 
 it.each([
