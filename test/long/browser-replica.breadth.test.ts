@@ -2,7 +2,9 @@
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
 import { expect, it } from "vitest";
-import { run, sharedBrowser, startWebNode } from "./package/offline-tabs.ts";
+import { freePorts } from "../system/helpers/cluster-harness.ts";
+import { startNode } from "../system/helpers/harness.ts";
+import { run, sharedBrowser } from "./package/offline-tabs.ts";
 
 const newProfile = sharedBrowser();
 
@@ -15,9 +17,11 @@ it("a component renders the local reads of a replica, and follows another client
     transform: { define: { "process.env.NODE_ENV": '"development"' } },
     output: { codeSplitting: false },
   });
-  const url = await startWebNode();
+  const [port] = await freePorts(1);
+  await startNode({ flags: ["--web-listen", `127.0.0.1:${port}`, "--web-origins", "*"] });
+  const url = `ws://127.0.0.1:${port}`;
   const tab = await (await newProfile(context)).blankTab(output[0].code);
-  await run(tab, `globalThis.db = await ringlet.show("${url}")`);
+  expect(await run(tab, `globalThis.db = await ringlet.show("${url}")`)).toBeUndefined();
   await expect.poll(() => tab.textContent("output")).toBe("ready null");
   await run(tab, `await ringlet.createClient({ url: "${url}" }).set("r:price", "3.20")`);
   await expect.poll(() => tab.textContent("output")).toBe("ready 3.20");

@@ -28,16 +28,18 @@ async function startServer(flags: readonly string[] = [], main?: string): Promis
 const NODE: Runtime = { node: process.execPath, nodeFlags: [], env: {} };
 
 /** The process must exit by itself after close(). */
-const run = (url: string, key: string, { node, nodeFlags, env } = NODE) =>
-  promisify(execFile)(node, [...nodeFlags, pathOf("main.mjs"), url, key], {
-    env: { ...process.env, ...env },
-  });
+function run(args: readonly string[], { node, nodeFlags, env } = NODE) {
+  const options = { env: { ...process.env, ...env } };
+  const running = promisify(execFile)(node, [...nodeFlags, pathOf("main.mjs"), ...args], options);
+  onTestFinished(() => void running.child.kill("SIGKILL"));
+  return running;
+}
 
 it("reads locally on Node.js, on Bun and in a Durable Object, but not in a Worker", async (context) => {
   const bun = inBun(context);
   const url = await startServer();
-  expect((await run(url, "r:node")).stdout).toBe("local written\n");
-  expect((await run(url, "r:bun", bun)).stdout).toBe("local written\n");
+  expect((await run([url, "r:node"])).stdout).toBe("local written\n");
+  expect((await run([url, "r:bun"], bun)).stdout).toBe("local written\n");
 
   const [port] = (await freePorts(1)) as [number];
   const options = { script: pathOf("worker.mjs"), port, folder: testDirectory() };
@@ -50,22 +52,24 @@ it("reads locally on Node.js, on Bun and in a Durable Object, but not in a Worke
   };
   await until(answers, () => worker.stderr);
   expect(await response!.text(), worker.stderr).toBe('["BAD_SETTING","local written"]');
+  // A Durable Object can also be the server.
+  expect((await run([`ws://127.0.0.1:${port}`, "r:a", "secret"])).stdout).toBe("local written\n");
 });
 
 it("serves shards without a copy, and says so", async () => {
-  const { stdout, stderr } = await run(
+  const { stdout, stderr } = await run([
     await startServer(["--strict", "all", "--strict-shards", "yes"]),
     "r:a",
-  );
+  ]);
   expect(stdout).toBe("NOSYNC written\n");
   expect(stderr).toMatch(/all reads go to the server: the strict databases have shards/);
 });
 
 it("serves a server without RINGLET COPY without a copy, and says so", async (context) => {
-  const { stdout, stderr } = await run(
+  const { stdout, stderr } = await run([
     await startServer([], releasedMain(context, PREVIOUS.release)),
     "r:a",
-  );
+  ]);
   expect(stdout).toBe("NOSYNC written\n");
   expect(stderr).toMatch(/all reads go to the server: the server does not have RINGLET COPY/);
 });

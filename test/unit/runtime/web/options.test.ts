@@ -19,8 +19,9 @@ describe("createClient()", () => {
     [{ ulr: url }, "ulr: unknown option: use url"],
     [
       { url, retries: 3 },
-      "retries: unknown option: the options are url, password, database, as, WebSocket, object",
+      "retries: unknown option: the options are url, password, database, as, WebSocket, object, replica",
     ],
+    [{ url, replica: { prefixes: ["a:"] } }, expect.stringContaining("the result of replica()")],
     [{ url: 8104 }, "url: expected a string or an array of strings, not a number"],
     [
       { url, password: 1 },
