@@ -1,4 +1,5 @@
 /** Servers and clients with replicas in simulated time. The simulator and the unit tests share it. */
+import { RingletError } from "../../../src/base/errors.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import type { ReplicaClient, ReplicaFactory } from "../../../src/client/replica-hook.ts";
 import type { ClientCodec } from "../../../src/codec/client-codec.ts";
@@ -145,7 +146,11 @@ export class Application {
       },
       codec: scene.options.platform.codec as ClientCodec,
       addresses: hosts.map((_, at) => hosts[(first + at) % hosts.length]!),
-      dial: (address) => transport.dial({ host: address, port: CLIENT_PORT }, DIAL_MS),
+      dial: (address) =>
+        transport.dial({ host: address, port: CLIENT_PORT }, DIAL_MS).catch((cause) => {
+          // A WebSocket does not report why it has failed.
+          throw new RingletError("DIAL_FAILED", "the connection failed", { cause });
+        }),
       onWake: () => () => {},
       password,
       database,
