@@ -2,7 +2,9 @@
  * Adapts the standard WebSocket API to byte streams. Browsers, Deno, Bun, Workers and Node.js 22 or
  * later have this API.
  */
+
 import { RingletError } from "../../base/errors.ts";
+import { withoutPasswords } from "../../base/shown-text.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { TEXT_PING, TEXT_PONG } from "../../transport/text-ping.ts";
 import { type MessageSocket, WebSocketStream } from "../../transport/web-socket-stream.ts";
@@ -50,13 +52,14 @@ export function dialWebSocket(
 ): Promise<ByteStream> {
   return new Promise((resolve, reject) => {
     if (implementation === undefined) throw noWebSocket();
+    const shown = withoutPasswords(url);
     let socket: WebSocketLike;
     let remoteAddress: string;
     try {
       remoteAddress = new URL(url).host;
       socket = new implementation(url);
     } catch (cause) {
-      throw new RingletError("BAD_URL", `${url} is not a valid WebSocket URL (ws://host:port)`, {
+      throw new RingletError("BAD_URL", `${shown} is not a valid WebSocket URL (ws://host:port)`, {
         cause,
       });
     }
@@ -74,7 +77,7 @@ export function dialWebSocket(
       return true;
     };
     const timer = realTimer(DIAL_TIMEOUT_MS, () => {
-      reject(new RingletError("DIAL_TIMEOUT", `${url} does not answer`));
+      reject(new RingletError("DIAL_TIMEOUT", `${shown} does not answer`));
       socket.close();
     });
     socket.addEventListener("open", () => {
@@ -85,7 +88,7 @@ export function dialWebSocket(
     });
     socket.addEventListener("close", (event) => {
       timer.cancel();
-      reject(closeError(url, event));
+      reject(closeError(shown, event));
     });
   });
 }
