@@ -42,8 +42,8 @@ const RECEIVER_WORK = 64;
 /** The number of cursor values in one round. */
 const ROUND = 2 ** 32;
 /** The memory of a reference to a name, and of a name besides its characters. */
-const REFERENCE_BYTES = 8;
-const NAME_BYTES = 24;
+const NAME_REFERENCE_BYTES = 8;
+const NAME_OVERHEAD_BYTES = 24;
 
 /** One receiver's part in a scan. */
 export class Comparison {
@@ -188,7 +188,8 @@ export class SharedScan {
         if (comparison.digests.match(digest.lower, digest.upper)) continue;
       }
       comparison.missing.push(name);
-      comparison.missingBytes += REFERENCE_BYTES + (NAME_BYTES + name.length) / comparisons.length;
+      comparison.missingBytes +=
+        NAME_REFERENCE_BYTES + (NAME_OVERHEAD_BYTES + name.length) / comparisons.length;
     }
     return KEY_WORK + comparisons.length * RECEIVER_WORK + (plain === undefined ? 0 : bytes);
   }
