@@ -52,6 +52,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "ring/membership/waits.ts": "--join",
   "ring/peers/peer-admission.ts": "-- --hash --strict --strict-shards",
   "runtime/web/client.ts": "--web-listen",
+  "runtime/web/node-url.ts": "--web-listen",
 };
 
 /** Flags that only commands such as `ringlet leave` and other programs have. */
