@@ -160,7 +160,7 @@ export { isStreamElement } from "./kernel/types/stream-elements";
 export { dnodeAnswer, dnodeAnswers } from "./kernel/ring/dynomite/dnode-answers";
 export { dnodeClose, dnodeNextId, dnodeOpen } from "./kernel/ring/dynomite/dnode-links";
 export { dnodeRequests } from "./kernel/ring/dynomite/dnode-requests";
-export { meanExpiry, sweepDueAt } from "./kernel/table/sweep";
+export { meanExpiry, nothingExpiresBefore, sweepDueAt } from "./kernel/table/sweep";
 export {
   compactedBytes,
   evictSome,

@@ -79,7 +79,7 @@ export { copiedBytes, copyCollections, copyChoose, copyNeeds, copyOnlyBy, copyWa
 export { digest } from "./kernel/ring/replica/digest";
 export { isTooFarAhead } from "./kernel/ring/limits";
 export { hostApply, hostMint, lastStampSeen } from "./kernel/ring/port";
-export { meanExpiry, sweepDueAt } from "./kernel/table/sweep";
+export { meanExpiry, nothingExpiresBefore, sweepDueAt } from "./kernel/table/sweep";
 export {
   compactedBytes,
   evictSome,

@@ -32,10 +32,12 @@ export class IdleWork {
   /** Sets the clock to `now`, and does a bounded amount of work. This does not count as a use. */
   tick(now: number, expiring: boolean): void {
     const store = this.#store;
-    const slots = now < this.#nextExpiry ? 0 : Math.min(TICK_SLOTS, this.#slots);
     store.onNextUse = undefined;
     store.setNow(now);
     store.onNextUse = this.#onUse;
+    // An unused table is swept at the full pace, because the node sleeps only after a whole sweep.
+    const pace = this.#wasUsed ? store.sweepSlots : TICK_SLOTS;
+    const slots = now < this.#nextExpiry ? 0 : Math.min(pace, this.#slots);
     store.tick(expiring, slots);
     this.#swept = this.#wasUsed ? 0 : this.#swept + slots;
   }

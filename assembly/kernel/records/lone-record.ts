@@ -22,6 +22,7 @@
 import { LONE_FORM, LONE_HEADER_BYTES, LONE_MASK, LONE_NODE, LONE_RECORD_AT, LONE_SHIFT } from "../../generated/records";
 import { lastStamp } from "../clock";
 import { sameBytes } from "../memory/bytes";
+import { noteExpiry } from "./expiry-bound";
 
 const FORM: u32 = LONE_SHIFT.form;
 export const TINY: u32 = LONE_FORM.tiny;
@@ -220,6 +221,7 @@ export function loneSetStamp(record: u32, stamp: u64): void {
 export function loneStampWith(record: u32, stamp: u64, expiryAndNode: u64): void {
   loneSetStamp(record, stamp);
   if (!hasExpiryPlace(record)) return;
+  noteExpiry(expiryAndNode >> 16);
   const mask = <u64>LONE_NODE.database;
   store<u64>(record, (expiryAndNode & ~mask) | (<u64>load<u16>(record, LONE_RECORD_AT.expiry) & mask), LONE_RECORD_AT.expiry);
 }

@@ -30,6 +30,7 @@ import {
   loneValueLength,
 } from "./lone-record";
 import { isHighDatabase } from "./databases";
+import { noteExpiry } from "./expiry-bound";
 import { countAccess } from "./frequency";
 import { keyHash } from "./key-hash";
 
@@ -159,6 +160,7 @@ export function recordExpiry(record: u32): u64 {
 @inline
 export function recordSetExpiry(record: u32, expiry: u64): void {
   if (!RING && !hasExpiryPlace(record)) return;
+  if (!RING) noteExpiry(expiry);
   store<u64>(record, (expiry << 16) | <u64>load<u16>(record, RECORD_AT.expiry), RECORD_AT.expiry);
 }
 // @ts-ignore: decorator

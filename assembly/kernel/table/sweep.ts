@@ -8,6 +8,7 @@ import { entryExpire, expiryHeld, isRetained } from "./entries";
 import { firstFieldExpiry } from "./expired-fields";
 import { dropExpiredValues, expiredValuesInit } from "./expired-values";
 import { usedDatabases } from "../records/databases";
+import { expiryBound, setExpiryBound } from "../records/expiry-bound";
 import { expiryTime } from "../records/far-expiry";
 import { recordExpiry } from "../records/record";
 import {
@@ -43,6 +44,7 @@ export function sweepInit(): void {
   if (RING) expiredValuesInit();
   passEarliest = 0;
   sweptEarliest = 0;
+  if (!RING) setExpiryBound(Infinity);
   memory.fill(means, 0, DATABASES * 8);
   sweepDatabase = 0;
   sweepHash = 0;
@@ -116,6 +118,7 @@ function nextDatabase(): void {
   if (sweepDatabase != 0) return;
   sweptVersion = passVersion;
   sweptEarliest = passEarliest;
+  if (!RING && sweptVersion == tableVersion()) setExpiryBound(sweptEarliest);
   beginPass();
 }
 
@@ -135,6 +138,16 @@ function tableVersion(): u64 {
  */
 export function sweepDueAt(): f64 {
   return sweptVersion == tableVersion() ? sweptEarliest : 0;
+}
+
+/**
+ * Like sweepDueAt(), but also while the table changes. The result may be too early, and is 0 in a
+ * ring and while any hash has expiring fields.
+ */
+export function nothingExpiresBefore(): f64 {
+  if (RING) return 0;
+  for (let database: u32 = 0; database < usedDatabases(); database++) if (tableWithFields(database) != 0) return 0;
+  return expiryBound;
 }
 
 /**

@@ -79,6 +79,8 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
    * table has changed since the last complete sweep began.
    */
   sweepDueAt(): number;
+  /** Like sweepDueAt(), but also while the table changes. The result may be too early. */
+  nothingExpiresBefore(): number;
   tombstoneCount(database: number): number;
   callsOf(command: number): number;
   /** Returns the sum of callsOf() for the commands from 1 to `end` - 1. */

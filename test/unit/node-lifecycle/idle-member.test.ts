@@ -2,7 +2,8 @@
 // tests count checks and sweeps in virtual time.
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
-import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
+import { type EmbeddedStore, TICK_SLOTS } from "../../../src/store/embedded-store.ts";
+import { IdleWork } from "../../../src/store/idle-work.ts";
 import { SweepStatistics } from "../../../src/store/sweep-statistics.ts";
 import { RuleRing } from "../ring/rules/ring-under-rule.ts";
 import { Member } from "../strict/machine-under-test.ts";
@@ -86,6 +87,35 @@ describe("the store of an idle member", () => {
     expect(expiredIn(store)).toBe(0);
     advance(100);
     expect(expiredIn(store)).toBe(1);
+  });
+
+  test.each(WRITES)("sweeps slowly while all expiries are distant, until %s", (write) => {
+    const { member, store, advance } = openStrict();
+    const sweep = vi.spyOn(store.sweeps!, "measure");
+    const slotsAfter = (...commands: string[]) => {
+      member.run(...commands);
+      advance(100);
+      return sweep.mock.lastCall![1];
+    };
+    const distant = PREPARATION.slice(0, 2);
+    expect(slotsAfter(...distant)).toBe(TICK_SLOTS / 8);
+    expect(slotsAfter(write)).toBe(TICK_SLOTS);
+    advance(4000);
+    expect(slotsAfter("DEL hash", ...distant)).toBe(TICK_SLOTS / 8);
+  });
+
+  test("is swept slowly on a standalone node only while the node is in use", () => {
+    const { member, store } = openStrict();
+    member.run(...Array.from({ length: 10_000 }, (_, key) => `SET ${key} v PX ${HOUR_MS}`));
+    const work = new IdleWork(store, () => {});
+    const tick = vi.spyOn(store, "tick");
+    for (let round = 0; round < 2; round++) {
+      work.tick(store.now, true);
+      work.idleMs(true);
+    }
+    const [used, unused] = tick.mock.calls.map(([, slots]) => slots);
+    expect(used).toBe(TICK_SLOTS / 8);
+    expect(unused).toBeGreaterThan(used!);
   });
 
   test("finds the keys that are written while a sweep takes several rounds", () => {
