@@ -1,6 +1,6 @@
 // Reads the limits of the process's cgroups and of their ancestors. The runtimes' own functions
 // ignore ancestors and some CPU quotas, and take soft memory limits for hard ones.
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 
 const ROOT = "/sys/fs/cgroup";
 
@@ -40,7 +40,7 @@ export interface CgroupMemory {
  * Returns a function that measures the groups of the process. That function returns undefined while
  * there is no limit, or while the processes can swap without a bound instead of being killed.
  */
-export function watchMemory(read: ReadFile = readOrEmpty): () => CgroupMemory | undefined {
+export function watchMemory(read: ReadFile = repeatedReader()): () => CgroupMemory | undefined {
   // Deno would ask for the permission to read the files.
   if ("Deno" in globalThis) return () => undefined;
   let limited: string[] = [];
@@ -141,6 +141,16 @@ function foldersOf(controller: string, read: ReadFile): string[] {
       return steps.map((_, depth) => steps.slice(0, depth + 1).join("/"));
     },
   );
+}
+
+/** Like readOrEmpty(), for files that are read again and again. The error for a missing file is costly. */
+export function repeatedReader(): ReadFile {
+  const missing = new Set<string>();
+  return (path) => {
+    const text = missing.has(path) && !existsSync(path) ? "" : readOrEmpty(path);
+    if (text === "") missing.add(path);
+    return text;
+  };
 }
 
 export function readOrEmpty(path: string): string {

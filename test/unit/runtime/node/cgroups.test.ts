@@ -1,6 +1,9 @@
 // Tests how the memory limit and use of a container are read from the files of its control groups.
-import { expect, it } from "vitest";
-import { memoryLimit, watchMemory } from "../../../../src/runtime/node/cgroups.ts";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { memoryLimit, repeatedReader, watchMemory } from "../../../../src/runtime/node/cgroups.ts";
 
 const NONE = "9223372036854771712\n";
 const V2 = { "memory.max": "1000\n", "memory.stat": "anon 10\nfile 500\nshmem 5\nsock 1\n" };
@@ -54,4 +57,13 @@ it("measures the group with the least free memory, and reports the lowest limit 
 
 it("the hard limit includes that of a hidden parent", () => {
   expect(memoryLimit(readerOf(HIDDEN_PARENT))).toBe(1000);
+});
+
+it("reads a file that was missing before, as when a group gets the memory controller", () => {
+  const folder = mkdtempSync(join(tmpdir(), "ringlet-cgroup-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [read, path] = [repeatedReader(), join(folder, "memory.max")];
+  expect([read(path), read(path)]).toEqual(["", ""]);
+  writeFileSync(path, "1000\n");
+  expect(read(path)).toBe("1000\n");
 });
