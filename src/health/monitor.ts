@@ -8,6 +8,7 @@ import { NODE_RULES } from "./rules.ts";
 const CALM_MS = 500;
 /** A node reports itself after it has been unready for this many ms, which outlasts an election. */
 const UNREADY_MS = 2000;
+const CLOSING_RULES = NODE_RULES.filter(({ closes }) => closes);
 
 export class HealthMonitor {
   /** The facts of the last test, and the rules that applied then, in the order of the table. */
@@ -28,27 +29,33 @@ export class HealthMonitor {
   /** Must be called several times a second. */
   tick(): void {
     const isCalm = this.#holding.size === 0 && !this.facts?.probes?.isInDoubt;
-    this.test(!isCalm || this.#clock.monotonic() - this.#testedAt >= CALM_MS);
+    if (isCalm && this.#clock.monotonic() - this.#testedAt < CALM_MS) this.#test(CLOSING_RULES);
+    else this.test();
   }
 
-  /** Tests all rules now, or only those that close clients. */
-  test(areAllDue = true): this {
+  /** Tests all rules now. */
+  test(): this {
+    this.#testedAt = this.#clock.monotonic();
+    this.#test(NODE_RULES);
+    return this;
+  }
+
+  #test(rules: readonly NodeRule[]): void {
     const now = this.#clock.monotonic();
     const hasLasted = (rule: NodeRule) =>
       now - (this.#holding.get(rule)?.since ?? Infinity) >= (rule.delayMs ?? 0);
     this.facts = this.#factsOf();
-    if (areAllDue) this.#testedAt = now;
-    for (const rule of NODE_RULES) {
-      const result = (areAllDue || rule.closes) && rule.test(this.facts, this.applying);
-      const since = this.#holding.get(rule)?.since ?? now;
-      if (result === false || result === undefined) this.#holding.delete(rule);
-      else this.#holding.set(rule, { since, reason: result === true ? rule.text : result });
+    for (const rule of rules) {
+      const result = rule.test(this.facts, this.applying);
+      if (result !== false && result !== undefined) {
+        const since = this.#holding.get(rule)?.since ?? now;
+        this.#holding.set(rule, { since, reason: result === true ? rule.text : result });
+      } else if (!this.#holding.delete(rule)) continue;
       if (hasLasted(rule) !== this.applying.includes(rule))
         this.applying = NODE_RULES.filter(hasLasted);
     }
     const isUnready = this.applying.some(({ unready }) => unready);
     this.#unreadySince = isUnready ? Math.min(this.#unreadySince, now) : Number.POSITIVE_INFINITY;
-    return this;
   }
 
   /** Returns why the node is not ready now, of the rules that count, or undefined if it is ready. */
