@@ -241,7 +241,9 @@ export class ServedNode {
     const { share } = node;
     this.watch = member?.watchMember?.(this, this.#door.connections);
     const rest = ring?.rest;
-    rest?.watches(() => dispatcher.statistics.commands("total"));
+    const { statistics } = dispatcher;
+    rest?.watches(() => statistics.kernelCommands + statistics.hostCommands.total);
+    rest?.watchesStrictCommands(() => statistics.strictCommands("total"));
     rest?.requires(() => {
       const { access, tracking, fence } = dispatcher;
       const isTracking = tracking.counts.clients !== 0 || tracking.reports !== undefined;
@@ -258,7 +260,7 @@ export class ServedNode {
     );
     // A stopping member waits only briefly for its clients to hear of that from the others.
     ring?.members.onLifeChange(() => dispatcher.clustering.tick());
-    node.onWake(() => dispatcher.statistics.sample(runtime.monotonic()));
+    node.onWake(() => statistics.sample(runtime.monotonic()));
     addNodeMetrics(metrics, dispatcher, this.#door);
     addChangeMetrics(metrics, node.changes, dispatcher.changes);
     const { channels } = dispatcher;

@@ -101,7 +101,7 @@ export class RingLife {
       runtime.every(STATUS_INTERVAL_MS, () => {
         this.remember();
         if (!this.#isFounding) this.#own.lag.sample();
-        status.sayToAll();
+        status.sayPeriodically(this.rest.isSteady);
       }),
       runtime.after(OTHER_DATACENTERS_MS, () => catchingUp.stopWaiting()),
       runtime.after(MEETING_MS, () => readiness.stopMeeting()),
@@ -148,7 +148,7 @@ export class RingLife {
       readiness.considerPeers();
       readiness.publish();
     } else if (!this.#own.boot.isConfirmed) readiness.publish();
-    if (!rest.isOn && clockWatch.consider()) readiness.publish();
+    if (!rest.isOnForRing && clockWatch.consider()) readiness.publish();
     catchingUp.considerRefused();
     this.#own.incomplete.update();
     turns.flush();
@@ -156,16 +156,16 @@ export class RingLife {
     heldBack.tell(peers.sessions);
     members.tick();
     this.#own.search?.tick();
-    if (!rest.isOn) this.#own.duplicate.tick();
+    if (!rest.isOnForRing) this.#own.duplicate.tick();
     this.#own.responsiveness.tick();
-    if (!rest.isOn) this.#own.slowMembers.tick();
+    if (!rest.isOnForRing) this.#own.slowMembers.tick();
     heartbeats.tick();
-    if (!rest.isOn) keeper.tick();
+    if (!rest.isOnForRing) keeper.tick();
     this.#own.format.consider();
-    if (!rest.isOn) catchingUp.begin();
+    if (!rest.isOnForRing) catchingUp.begin();
     repairs.tick();
     this.#own.rollback.tick();
-    if (!rest.isOn) this.#overfilledFilters.tick();
+    if (!rest.isOnForRing) this.#overfilledFilters.tick();
   }
 
   /** Applies LongCommands.extended() to the requests that the kernel waits for. */

@@ -91,6 +91,8 @@ export class RingCatalog {
   }
 
   tick(): void {
+    // Strict databases have their indexes in the Raft log.
+    if (this.#parts.settings.get("strictDatabases") === "all") return;
     this.#followFloors();
     this.replicated.tick();
   }

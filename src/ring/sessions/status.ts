@@ -4,6 +4,7 @@
  */
 
 import type { Runtime } from "../../base/runtime.ts";
+import { sameBytes } from "../../base/same-bytes.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { decodeStatus, encodeStatus } from "../../link/host-frame.ts";
 import type { LinkSession } from "../../link/link.ts";
@@ -67,6 +68,8 @@ export class Status {
    * by member index.
    */
   readonly #brought = new Map<number, Brought>();
+  /** The latest frame of each session that has got one since the last call of sayPeriodically(). */
+  readonly #recent = new Map<LinkSession, Uint8Array>();
 
   constructor(parts: StatusParts) {
     this.#parts = parts;
@@ -82,7 +85,27 @@ export class Status {
     for (const peer of this.#parts.peers.open) this.sayTo(peer);
   }
 
+  /**
+   * Sends the periodic frames. With `omitsRepeats`, a session gets none if it has got the same state
+   * since the last call, as it does with every new mark.
+   */
+  sayPeriodically(omitsRepeats: boolean): void {
+    for (const peer of this.#parts.peers.open) {
+      const frame = this.#frameFor(peer);
+      const recent = omitsRepeats && peer.session && this.#recent.get(peer.session);
+      if (!recent || !sameBytes(frame, recent)) peer.session?.send(frame);
+    }
+    this.#recent.clear();
+  }
+
   sayTo(peer: Peer): void {
+    const frame = this.#frameFor(peer);
+    if (peer.session === undefined) return;
+    this.#recent.set(peer.session, frame);
+    peer.session.send(frame);
+  }
+
+  #frameFor(peer: Peer): Uint8Array {
     const { heldBack, hints, outboxes } = this.#parts;
     const { index } = peer.member;
     // Send the queued writes first, so that a peer has every write that the state mentions.
@@ -92,7 +115,7 @@ export class Status {
       kept: hints.hintsSince(index),
       brought: this.#broughtFor(peer),
     });
-    peer.session?.send(encodeStatus(stateToJson(state)));
+    return encodeStatus(stateToJson(state));
   }
 
   /**

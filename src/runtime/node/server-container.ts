@@ -49,11 +49,15 @@ export function requireContainerFor(given: Given, members: number): void {
 }
 
 /** Makes a server evict keys or refuse writes before its container is full. */
-export function limitToContainer(served: ServedNode, given: Given, members: number): void {
+export function limitToContainer(
+  served: ServedNode,
+  given: Given,
+  members: number,
+  measure = watchMemory(),
+): void {
   const { node, dispatcher } = served;
   const { store, settings } = node;
   const { state, clients } = dispatcher;
-  const measure = watchMemory();
   const isLifted = () => {
     const isGiven = given.maxMemoryBytes === 0 || settings.changed.has("maxMemoryBytes");
     // A replica applies its primary's writes, and an import loads, through a client connection.
@@ -87,23 +91,32 @@ export function limitToContainer(served: ServedNode, given: Given, members: numb
   });
   const buffers = new ContainerBuffers(settings, members, node.ring !== undefined);
   const report = sizeReporter(served);
-  const tick = () => {
-    limit.expire();
-    const { container } = limit;
+  /** The container's limit for which the size of the data has been computed. */
+  let sizedFor: number | undefined;
+  const sizeData = (limitBytes: number | undefined) => {
+    sizedFor = limitBytes;
     others = otherStrictMembers(served);
     const layout = layoutOf(served, members, others.length > 0);
     const divisor = state.machine?.memoryDivisor ?? members;
-    limit.ownDataBytes =
-      container && Math.floor(dataBytesIn(container.lowestBytes, layout) / divisor);
+    limit.ownDataBytes = limitBytes && Math.floor(dataBytesIn(limitBytes, layout) / divisor);
     const ofOthers = isLifted() ? [] : dataBytesOf(served, others);
     settings.limitToContainer(Math.min(limit.ownDataBytes ?? Infinity, ...ofOthers));
-    buffers.fit(container, layout.kind === "strict");
-    if (container !== undefined) report(container.lowestBytes, layout);
+    if (limitBytes !== undefined) report(limitBytes, layout);
+  };
+  const tick = (isResting: boolean) => {
+    limit.expire();
+    const { container } = limit;
+    if (!isResting || container?.lowestBytes !== sizedFor) sizeData(container?.lowestBytes);
+    else if (container === undefined) return;
+    buffers.fit(container, dispatcher.strict !== undefined);
     limit.tick(store);
   };
-  node.onTick(tick, () => (limit.isGuarding ? 0 : Number.POSITIVE_INFINITY));
-  state.onChange(tick);
-  tick();
+  node.onTick(
+    () => tick(node.ring?.rest.isOnForRing === true),
+    () => (limit.isGuarding ? 0 : Number.POSITIVE_INFINITY),
+  );
+  state.onChange(() => tick(false));
+  tick(false);
 }
 
 function layoutOf(served: ServedNode, members: number, copiesSnapshots: boolean): Layout {

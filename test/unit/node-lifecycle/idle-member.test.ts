@@ -1,11 +1,17 @@
 // An idle member omits most periodic checks, and its store is not swept until a key expires. The
 // tests count checks and sweeps in virtual time.
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { FRAME, FRAME_AT } from "../../../src/base/layouts/frames.ts";
 import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
+import { Status } from "../../../src/ring/sessions/status.ts";
+import { limitToContainer } from "../../../src/runtime/node/server-container.ts";
 import { type EmbeddedStore, TICK_SLOTS } from "../../../src/store/embedded-store.ts";
 import { IdleWork } from "../../../src/store/idle-work.ts";
 import { SweepStatistics } from "../../../src/store/sweep-statistics.ts";
+import { leadersFirst, RawClient } from "../doors/watch/watched-cluster.ts";
+import { strictRing } from "../ring/membership/strict-ring.ts";
 import { RuleRing } from "../ring/rules/ring-under-rule.ts";
+import { THREE } from "../ring/simulated-ring.ts";
 import { Member } from "../strict/machine-under-test.ts";
 
 const HOUR_MS = "3600000";
@@ -168,5 +174,91 @@ describe("the periodic checks of an idle member", () => {
     }
     await ring.world.advance(5000);
     expect(await checksIn(500)).toEqual([5, 5]);
+  });
+});
+
+describe("a member of a quiet strict cluster", () => {
+  async function quietCluster(strictDatabases = "all") {
+    const ring = await strictRing(THREE, { strictDatabases });
+    await ring.settle(6000);
+    const [leader] = leadersFirst(ring);
+    const served = leader!.served!;
+    /** Runs exactly this many ticks of the member. */
+    const runTicks = async (count: number) => {
+      const ticks = vi.spyOn(served.node, "tick");
+      while (ticks.mock.calls.length < count) await ring.settle(10);
+      ticks.mockRestore();
+    };
+    return { ring, leader: leader!, served, runTicks };
+  }
+
+  test("omits the checks of the ring, but not those of clients, while its own client writes", async () => {
+    const { ring, leader, served, runTicks } = await quietCluster();
+    const client = await RawClient.connect(ring, leader);
+    client.send("SET key value");
+    await runTicks(30);
+    client.send("SET key value");
+    await ring.until(() => client.text === "+OK\r\n+OK\r\n");
+    const spies = [vi.spyOn(served.node.ring!.keeper, "tick"), vi.spyOn(served.dispatcher, "tick")];
+    await runTicks(10);
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([2, 10]);
+  });
+
+  test.each([
+    ["all", false],
+    ["1", true],
+  ])("with --strict %s, compares the indexes of the ring: %s", async (databases, compares) => {
+    const { served, runTicks } = await quietCluster(databases);
+    const compare = vi.spyOn(served.dispatcher.ring!.search!.catalog.replicated, "compare");
+    await runTicks(40);
+    expect(compare.mock.calls.length > 0).toBe(compares);
+  });
+
+  test("omits a periodic STATUS frame only if the ring rests and it has just sent the same state", async () => {
+    const { ring, served, runTicks } = await quietCluster();
+    const periodic = vi.spyOn(Status.prototype, "sayPeriodically");
+    const announced = vi.spyOn(Status.prototype, "sayToAll");
+    onTestFinished(() => void vi.restoreAllMocks());
+    const { node } = served;
+    node.ring!.announceUsers(0);
+    const status = announced.mock.contexts[0] as Status;
+    const send = vi.spyOn(node.ring!.peers[0]!.session!, "send");
+    const framesOfNextPeriod = async () => {
+      periodic.mockClear();
+      send.mockClear();
+      while (!periodic.mock.contexts.includes(status)) await ring.settle(10);
+      return send.mock.calls.filter(([frame]) => frame[FRAME_AT.type] === FRAME.status).length;
+    };
+    await runTicks(40);
+    await framesOfNextPeriod();
+    expect(await framesOfNextPeriod()).toBe(1);
+    status.sayToAll();
+    expect(await framesOfNextPeriod()).toBe(0);
+    expect(await framesOfNextPeriod()).toBe(1);
+    status.sayToAll();
+    status.noteDropped(node.ring!.peers[1]!.member.index);
+    expect(await framesOfNextPeriod()).toBe(1);
+    status.sayToAll();
+    node.ring!.rest.interrupt();
+    expect(await framesOfNextPeriod()).toBe(1);
+  });
+
+  test("sizes its data twice a second, and in the tick in which its container is resized", async () => {
+    const { served, runTicks } = await quietCluster();
+    const { settings } = served.node;
+    let limitBytes = 2 ** 32;
+    const measure = vi.fn(() => ({ limitBytes, usedBytes: 2 ** 26, lowestBytes: limitBytes }));
+    limitToContainer(served, {}, 1, measure);
+    const sized = vi.spyOn(settings, "limitToContainer");
+    await runTicks(40);
+    for (const spy of [sized, measure]) spy.mockClear();
+    await runTicks(10);
+    expect([sized.mock.calls.length, measure.mock.calls.length]).toEqual([2, 10]);
+    // The tick after a full one omits the checks.
+    while (served.node.ring!.rest.isOnForRing) await runTicks(1);
+    const before = settings.memoryLimitBytes;
+    limitBytes /= 2;
+    await runTicks(1);
+    expect(settings.memoryLimitBytes).toBeLessThan(before);
   });
 });
