@@ -478,21 +478,6 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     ["LOAD_FAILED", "The code of a feature could not be downloaded. Nothing was run."],
   ],
-  replica: [
-    [
-      "NOSYNC",
-      "The database is in a ring or has shards, the node is in proxy mode, or the server is too old. For local reads, use a standalone node, a Durable Object or a strict database without shards.",
-    ],
-    [
-      "TOOLARGE",
-      "The keys under the prefixes exceed `maxBytes`, or are more than 100,000. Use narrower prefixes, or raise `maxBytes`.",
-    ],
-    [
-      "NOPERM",
-      "The ticket or user may not run `RINGLET COPY`, or may not read all keys under a prefix in this database. Extend the permissions, or use a narrower prefix.",
-    ],
-    ["WASM_BLOCKED", "The browser did not run the WebAssembly module. Allow `'wasm-unsafe-eval'`."],
-  ],
   "page-open": [
     ["WASM_BLOCKED", "The browser did not run the WebAssembly module. Allow `'wasm-unsafe-eval'`."],
     [
@@ -564,6 +549,25 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
       "OOM MISCONF",
       'The state is `"online"`, but the server cannot accept the oldest pending write. Later writes and `synced()` wait for it. Free memory or disk space on the server. The page cannot cancel one write, but `destroy({ discardPending: true })` discards all.',
     ],
+  ],
+  replica: [
+    [
+      "NOSYNC",
+      "The database is in a ring or has shards, the node is in proxy mode, or the server is too old. For local reads, use a standalone node, a Durable Object or a strict database without shards.",
+    ],
+    [
+      "TOOLARGE",
+      "The keys under the prefixes exceed `maxBytes`, or are more than 100,000. Use narrower prefixes, or raise `maxBytes`.",
+    ],
+    [
+      "NOPERM",
+      "The ticket or user may not run `RINGLET COPY`, or may not read all keys under a prefix in this database. Extend the permissions, or use a narrower prefix.",
+    ],
+    [
+      "TRYAGAIN",
+      "The server has ended the feed, for example after a flush. The replica loads again by itself, and reads go to the server until then.",
+    ],
+    ["WASM_BLOCKED", "The browser did not run the WebAssembly module. Allow `'wasm-unsafe-eval'`."],
   ],
   codec: [
     [
