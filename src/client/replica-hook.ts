@@ -21,7 +21,7 @@ export interface ReplicaHook {
   close(): void;
 }
 
-/** What a ReplicaOption is at run time. Each client gets a copy of its own. */
+/** The internal type of the option `replica`. It creates a separate replica for each client. */
 export interface ReplicaFactory {
   /** Opens no connection, and starts no timer. */
   attach(client: ReplicaClient): Replica & ReplicaHook;

@@ -6,11 +6,11 @@ import type { ClientCodec } from "../codec/client-codec.ts";
 import type { ByteStream } from "../transport/stream.ts";
 import type { ClientTicket, TicketRuntime } from "./tickets.ts";
 
-/** What the owner of a stream is waiting for. */
+/** The pending requests and subscriptions of a stream, which determine its timeouts. */
 export interface StreamLoad {
   /**
-   * How long a healthy member may take to answer the requests in flight, in ms. 0 if there are
-   * none, and Infinity for a blocking command.
+   * The reply timeout for the requests in flight, in ms. It is 0 if no request is in flight, and
+   * Infinity for a blocking command.
    */
   readonly patienceMs: number;
   /** True if the owner expects pushes, so that a silent member matters without a request. */

@@ -6,7 +6,7 @@
 const FLAG = "--invocation-count-for-turbofan";
 /** V8's default is 3,000. A saturated server reaches this number within a second. */
 const INVOCATIONS = 40_000;
-/** Earlier versions of Node.js run without Maglev. */
+/** The first Node.js version with Maglev. Without it, the delay would leave hot code unoptimized. */
 const FIRST_MAJOR = 24;
 
 /** Leaves the flag as it is if the command line of Node.js sets it. */

@@ -14,6 +14,6 @@ const ENVELOPE_START = `["(bound to databases, which needs a release after 0.9.0
 export const scriptPermissionsOf = (permissions: Permissions, encoded = permissions.encoded) =>
   permissions.isBound ? `${ENVELOPE_START}${encoded}]` : encoded;
 
-/** Returns true if a result of scriptPermissionsOf() is bound to databases. */
+/** Returns true if the permissions from scriptPermissionsOf() are limited to some databases. */
 export const isBoundText = (text: string | undefined): boolean =>
   text?.startsWith(ENVELOPE_START) === true;

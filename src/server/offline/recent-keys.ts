@@ -1,7 +1,7 @@
 /** The keys that feeds have just read, so that the receivers of a key encode it only once. */
 import type { FeedKey } from "../../store/changes/key-batch.ts";
 
-/** A key with its image, and the memory that it counts with against a receiver's limit. */
+/** A key with its serialized value. `memory` is the size counted against a receiver's limit. */
 export interface ReadKey extends FeedKey {
   readonly memory: number;
 }

@@ -98,7 +98,7 @@ export class Followers<Follower> {
     return (this.#databases[database]?.all.size ?? 0) !== 0;
   }
 
-  /** Returns the followers of a key, possibly with duplicates. The key has one character per byte. */
+  /** Returns the subscribers to a key, possibly with duplicates. `key` is a Latin-1 string. */
   ofKey(database: number, key: string): readonly Follower[] {
     const followers = this.#databases[database];
     if (followers === undefined) return [];

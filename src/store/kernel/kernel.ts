@@ -87,7 +87,7 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   callsBelow(end: number): number;
   failedOf(command: number): number;
   rejectedOf(command: number): number;
-  /** Counts the set bits from the address `start` up to `end`, which are less than 256 MiB apart. */
+  /** Counts the set bits in the memory range [start, end), which must be smaller than 256 MiB. */
   countOnes(start: number, end: number): number;
 
   takePages(count: number, align: number): number;

@@ -83,7 +83,7 @@ export class Slicer {
     finishing.then(forget, forget);
   }
 
-  /** Resolves in a later turn, in which no other slice runs. */
+  /** Waits for a later event loop iteration in which no other time-sliced task runs. */
   turn(): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
