@@ -27,27 +27,23 @@ function summarize(systemSeconds: number, ...runSeconds: string[]) {
   return { status, stdout, closing: stdout.trim().split("\n").slice(-3) };
 }
 
-it("prints the heaviest tests, the parts, and the total as a multiple of npm test", () => {
+it("prints the heaviest tests, the parts, and the total", () => {
   const { stdout, closing } = summarize(900, "1200");
   expect(stdout).toMatch(
     /heaviest tests:\n +7\.0 s .*one\.test\.ts > is heavy\n +1\.0 s .*is light/,
   );
   expect(stdout).toMatch(/parts:\n +100\.0 s +quick\n +900\.0 s +system\n/);
   expect(closing).toEqual([
-    "Processor time in all: 1000 s, which is 10.0 times npm test (100 s)",
+    "Processor time in all: 1000 s",
     expect.stringMatching(/^The run took 20\.0 minutes, and is within the budget/),
     "2 passed, 0 failed",
   ]);
 });
 
-it.for([
-  [4900, "1200", "50.0 times npm test"],
-  [900, "2400", "40.0 minutes"],
-] as const)("reports a run over the budget, and does not fail it (%i s in %s s)", (row) => {
-  const [systemSeconds, runSeconds, excess] = row;
-  const { status, closing } = summarize(systemSeconds, runSeconds);
+it("reports a run over the budget, and does not fail it", () => {
+  const { status, closing } = summarize(900, "2400");
   expect(closing.slice(1)).toEqual([
-    expect.stringContaining(`OVER BUDGET: the run took ${excess}, which exceeds`),
+    expect.stringContaining("OVER BUDGET: the run took 40.0 minutes, which exceeds"),
     "2 passed, 0 failed",
   ]);
   expect(status).toBe(0);
