@@ -20,6 +20,7 @@ const found = (script, ...args) =>
 
 const lint = Promise.all([
   found("node_modules/@biomejs/biome/bin/biome", "check", "--error-on-warnings", "."),
+  found("tools/lint-imports.mjs"),
   found("tools/lint-kernel.mjs"),
 ]);
 
