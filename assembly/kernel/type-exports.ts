@@ -25,7 +25,7 @@ export { findFrom as listSearch } from "./commands/list-search";
 export { insertElement as listInsert, removeElement as listRemove } from "./types/lists";
 export { putSlice as collectionSlice, putWhole as collectionFrame, sliceBytes as collectionSliceBytes, wholeBytes as collectionFrameBytes } from "./disk/elements";
 export { deferExpiry, dropDeferred } from "./disk/restore-elements";
-export { hasUsedFilters, hasUsedModules, settle as collectionSettle } from "./types/collection";
+export { settle as collectionSettle } from "./types/collection";
 export { moduleFind, moduleFoundLength, modulePut, moduleRemove } from "./types/modules";
 export { readBits as filterRead } from "./types/filters/bits";
 export { filterCreate, filterOpen, filterPlan, filterSettle, filterWrite } from "./types/filters/filter";

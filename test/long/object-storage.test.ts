@@ -40,12 +40,10 @@ describe("billed rows", () => {
     expect(wake).toMatchObject({ rows: 0, replies: [`${writes - 1}`.padEnd(bytes, ".")] });
   });
 
-  it("number one per change of a JSON document, once the manifest has its new version", async () => {
+  it("number one per change of a JSON document", async () => {
     const object = objectOf("json");
     await object.send([["SET", "key", "value"]]);
     await object.send([["JSON.SET", "doc", "$", "[1]"]]);
-    const query = "SELECT CAST(bytes AS TEXT) AS text FROM ringlet_files WHERE name = 'manifest'";
-    expect((await object.run({ query })).found[0]!.text).toContain('"version":6');
     const commands = [["JSON.ARRAPPEND", "doc", ".", 2]];
     expect(await object.run({ crash: true, commands })).toMatchObject({ rows: 1, replies: ["2"] });
   });

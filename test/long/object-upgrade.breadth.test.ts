@@ -46,23 +46,12 @@ describe.each(RELEASES)("objects of %s", (release) => {
     expect((await standalone.run({ commands: [["SET", "new", "value"]] })).rows).toBe(1);
     expect(await useCell(worker, "standalone")).toBe(7);
 
-    // A member migrates at its first start after the cluster has switched its ring format.
     expect(await member.send([["SADD", "set", "member"]])).toEqual(["1"]);
-    expect(await hasLog(member)).toBe(false);
+    expect(await hasLog(member)).toBe(true);
     for (let start = 0; start < 2; start++) {
       const { replies } = await member.run({ crash: true, commands: [...READS, ["SCARD", "set"]] });
       expect(replies).toEqual([...EXPECTED, "1"]);
-      expect(await hasLog(member)).toBe(true);
     }
     expect(await useCell(worker, "member")).toBe(7);
-  });
-
-  it("do not migrate while the format switch is postponed", async (context) => {
-    const worker = await open(context);
-    const object = worker.object("standalone", { ...OPTIONS, formatUpgrade: "postpone" });
-    expect(await object.send([["SET", "new", "value"]])).toEqual(["OK"]);
-    const { replies } = await object.run({ crash: true, commands: [...READS, ["GET", "new"]] });
-    expect(replies).toEqual([...EXPECTED, "value"]);
-    expect(await hasLog(object)).toBe(false);
   });
 });

@@ -24,6 +24,7 @@ import {
 import { storeAs } from "./package/stored-fixtures.ts";
 
 const ADD = ["BF.ADD", "filter", "a"];
+const MANIFEST = "SELECT CAST(bytes AS TEXT) AS text FROM ringlet_files WHERE name = 'manifest'";
 
 /** stored-releases.test.ts opens the same formats of every release from a directory. */
 const SAMPLE: readonly Release[] = [
@@ -62,6 +63,7 @@ it.for(breadth(SAMPLE, RELEASES))(
       const object = worker.object(name, OPTIONS);
       if (name === "member") expect(await object.send([ADD])).toEqual(["true"]);
       expect(await object.send([["SET", "new", "value"]])).toEqual(["OK"]);
+      expect((await object.run({ query: MANIFEST })).found[0]!.text).toContain('"version":9');
       const { replies } = await object.run({ crash: true, commands: [...READS, ["GET", "new"]] });
       expect(replies).toEqual([...EXPECTED, "value"]);
       if (hasTypes(name)) expect(await object.send(TYPE_READS)).toEqual(TYPES_EXPECTED);

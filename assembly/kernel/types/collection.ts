@@ -1,7 +1,6 @@
 // The open collection, which the current command works on. Only one collection is open at a time.
 // This module tracks its record, which moves when the collection grows.
 
-import { FILTER } from "../../generated/filters";
 import { expiryOf, isNamed, isOther, newBytes, openElement, preparedHash, putPrepared } from "../collections/element";
 import { hasValues, LIST, MODULE } from "../collections/kinds";
 import {
@@ -89,20 +88,6 @@ let key: u32 = 0;
 let keyLength: u32 = 0;
 let keyHash: u32 = 0;
 
-let hasCreatedModule: bool = false;
-
-/** Returns true if this kernel has ever created or loaded a value of a module type. */
-export function hasUsedModules(): bool {
-  return hasCreatedModule;
-}
-
-let hasCreatedFilter: bool = false;
-
-/** Returns true if this kernel has ever created or loaded a Bloom filter. */
-export function hasUsedFilters(): bool {
-  return hasCreatedFilter;
-}
-
 /** Opens the collection of a key. `at` is the record of a collection, or 0 if there is none. */
 export function openRecord(at: u32, ofDatabase: u32, hash: u32, keyAt: u32, length: u32): void {
   if (RING) completeWrite();
@@ -169,8 +154,6 @@ export function create(ofKind: u32, count: u32, bytes: u32): bool {
   if (!(RING && followsHidden ? writeOverHidden(old, length) : write(length, 0, true))) return false;
   store<u32>(root, ofKind | (isWide ? WIDE : 0));
   kind = ofKind & KIND_MASK;
-  if (kind == MODULE) hasCreatedModule = true;
-  if (ofKind == FILTER.kind) hasCreatedFilter = true;
   isLarge = false;
   if (RING) beginState(wasVisible, wasOtherKind && !followsHidden);
   return true;

@@ -35,10 +35,6 @@ export class DeferredDisk implements SingleFileDisk {
     }
   }
 
-  get hasSingleFile(): boolean {
-    return this.#files.has(SINGLE_FILE);
-  }
-
   appendToSingleFile(bytes: Uint8Array): void {
     this.#add({ kind: "append", bytes: bytes.slice() });
   }

@@ -38,10 +38,6 @@ export class SqlDisk implements SingleFileDisk {
     this.#log = new SqlLog(storage);
   }
 
-  get hasSingleFile(): boolean {
-    return this.#log.exists;
-  }
-
   appendToSingleFile(bytes: Uint8Array): void {
     this.#log.append(bytes);
   }

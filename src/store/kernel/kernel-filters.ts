@@ -3,8 +3,6 @@
  * collectionOpen() has opened, and those that write return 0 if there is no memory.
  */
 export interface FilterKernelExports {
-  /** Returns 1 if this kernel has ever created or loaded a filter. */
-  hasUsedFilters(): number;
   /** Prepares filterRead() and filterWrite(). Returns 0 if the filter has no header yet. */
   filterOpen(): number;
   /** Prepares filterCreate(). Returns the size of the bits, or 0 if they exceed the limit. */

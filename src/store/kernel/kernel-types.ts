@@ -186,8 +186,6 @@ export interface TypesKernelExports extends StreamKernelExports, FilterKernelExp
   modulePut(kind: number, name: number, length: number, value: number, bytes: number): number;
   /** Removes an element from the open collection. Returns 0 if it is missing. */
   moduleRemove(name: number, length: number): number;
-  /** Returns 1 if this kernel has ever created or loaded a value of a module type. */
-  hasUsedModules(): number;
   /**
    * Returns the expiry time of a field of the open hash, in ms since the epoch. Returns 0 if it
    * never expires, and -1 if the field is missing.

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { Bucket } from "../../../src/bucket/bucket.ts";
-import { encodeFields, recordName } from "../../../src/bucket/format.ts";
+import { recordName } from "../../../src/bucket/format.ts";
 import { loadAt } from "../../../src/bucket/restore.ts";
 import { encodeSearchCommand, SEARCH_FIELD } from "../../../src/rdb/search-commands.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
@@ -327,7 +327,7 @@ it("gives one message for a wrong source or target, and writes nothing", async (
   await (await homeIn(await bucketAt(url("a"), KEY))).home.release();
   const { store, sealer } = await bucketAt(url("newer"));
   const first = recordName(1);
-  await store.create(first, await sealer.seal(first, [encodeFields({}, 99)]));
+  await store.create(first, await sealer.seal(first, [Uint8Array.of(99, 0, 0, 0, 0, 0)]));
   for (const name of ["empty", "foreign"]) fs.mkdirSync(path(name));
   fs.writeFileSync(path("foreign", "notes.txt"), "");
   fs.symlinkSync(path("a"), path("link"), "junction");

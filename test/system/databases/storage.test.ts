@@ -10,26 +10,11 @@ import { until } from "../helpers/until.ts";
 import { expectContents, fill, run, start } from "./nodes.ts";
 
 const listen = "127.0.0.1:0";
-const versionOf = (data: string) =>
-  Number(/"version":(\d+)/.exec(readFileSync(join(data, "manifest"), "utf8"))![1]);
 
-it.each([
-  "set k v",
-  "flushdb",
-  "swapdb 0 201",
-  "ft.create i schema t tag",
-  "set k v; del k; select 0",
-])("a directory has version 9 by the reply to its first use of database 201: %s", async (use) => {
+it("a new directory has version 9, which allows every database", async () => {
   const data = temporaryFolder();
-  const [node] = await start(1, { data, databases: 256 });
-  await run(node!.address, "set k v; select 201; get k; watch k; dbsize; ft._list; flushall");
-  expect(versionOf(data)).toBe(8);
-  await run(node!.address, `select 201; ${use}`);
-  expect(versionOf(data)).toBe(9);
-  await node!.close();
-  // The files still have the frames, even if no key is left.
-  await start(1, { data, databases: 256 });
-  expect(versionOf(data)).toBe(9);
+  await start(1, { data });
+  expect(readFileSync(join(data, "manifest"), "utf8")).toContain('"version":9');
 });
 
 it.each([{}, { strict: "all" }])("a node with %j restarts with all types", async (options) => {

@@ -2,12 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
 import { Bucket } from "../../../src/bucket/bucket.ts";
-import {
-  decodeRecord,
-  encodeFields,
-  encodeRecord,
-  recordName,
-} from "../../../src/bucket/format.ts";
+import { decodeRecord, encodeRecord, recordName } from "../../../src/bucket/format.ts";
 import { inspectBucket } from "../../../src/bucket/inspect.ts";
 import { writeRestored } from "../../../src/bucket/restore.ts";
 import { verifyBucket } from "../../../src/bucket/verify.ts";
@@ -295,12 +290,12 @@ describe("the format", () => {
   it("is refused if it is newer", async () => {
     const site = new Site();
     const name = "log/0000000000000001";
-    site.objects.set(name, await new PlainSealer().seal(name, [encodeFields({}, 99)]));
+    site.objects.set(name, await new PlainSealer().seal(name, [Uint8Array.of(99, 0, 0, 0, 0, 0)]));
     await expect(site.home()).rejects.toMatchObject(failure("BUCKET_NEWER", "format 99"));
     expect(site.names("")).toEqual([name]);
   });
 
-  it("keeps the names and fields of version 1", async () => {
+  it("is always 3, and keeps its names and fields", async () => {
     const site = new Site();
     const { table, home } = await site.home({ writer: { description: "a", address: "b" } });
     table.loseChanges();
@@ -309,7 +304,7 @@ describe("the format", () => {
     const texts = site.names("").map((name) => {
       const contents = Buffer.from(site.objects.get(name)!.subarray(4));
       if (name.startsWith("snapshots/")) return name;
-      expect(contents.readUInt16LE(0)).toBe(1);
+      expect(contents.readUInt16LE(0)).toBe(3);
       return `${name} ${contents.subarray(6, 6 + contents.readUInt32LE(2))}`;
     });
     const stable = (text: string) =>

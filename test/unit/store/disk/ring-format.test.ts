@@ -1,4 +1,4 @@
-/** Tests that a new ring format or directory version is stored before any later change or reply. */
+/** Tests that a new ring format is stored before any later change or reply. */
 import { expect, test } from "vitest";
 import { readManifest, storedRingFormat } from "../../../../src/store/disk/manifest.ts";
 import { TestRuntime } from "../../server/node-under-test.ts";
@@ -86,47 +86,4 @@ test("a format of a later release is refused", async () => {
   node.table.storeRingFormat(99);
   await node.close();
   expect(() => readManifest(node.disk.lend(node.runtime))).toThrow(/ring format 99.*later release/);
-});
-
-function listsFilters({ disk }: PersistedStore): boolean {
-  const found = readManifest(disk.lend(new TestRuntime()));
-  return found.state === "whole" && found.contents.table?.hasFilters === true;
-}
-
-test.each(["flush", "sync", "writeTable"] as const)(
-  "a crash during %s() never leaves a Bloom filter in a directory of an older version",
-  async (method) => {
-    const seen = new Set<string>();
-    for (let steps = 0; !seen.has("finished"); steps++) {
-      const node = await started(newDisk(`disk ${steps}`));
-      let left = steps;
-      node.disk.onChange = () => {
-        if (left-- === 0) node.kill();
-      };
-      node.harness.run("bf.reserve", "filter", "0.01", "100");
-      const outcome = Promise.resolve(node.table[method]()).catch(() => false);
-      await node.runtime.advance(3000);
-      if (node.isAlive) {
-        seen.add("finished");
-        if (method !== "flush") expect(await outcome).not.toBe(false);
-      }
-      node.kill();
-      node.disk.onChange = () => {};
-      const isListed = listsFilters(node);
-      if (new PersistedStore({ disk: node.disk }).harness.run("exists", "filter") === 1)
-        seen.add(isListed ? "listed" : "unlisted");
-    }
-    expect([...seen].sort()).toEqual(["finished", "listed"]);
-  },
-);
-
-test("a full disk stores the first Bloom filter once it has space for the manifest", async () => {
-  const node = await started();
-  node.disk.maxBytes = node.disk.usedBytes;
-  node.harness.run("bf.reserve", "filter", "0.01", "100");
-  await node.runtime.advance(3000);
-  expect(node.harness.store.refusal).toMatch(/^MISCONF/);
-  node.disk.maxBytes = Number.POSITIVE_INFINITY;
-  await node.runtime.advance(3000);
-  expect([node.harness.store.refusal, listsFilters(node)]).toEqual([undefined, true]);
 });

@@ -6,7 +6,6 @@ import { PersistedStore } from "./persisted.ts";
 test("a write that makes a snapshot due is stored once if a timer runs before its turn ends", async () => {
   const writes: string[] = [];
   const recorder = {
-    hasSingleFile: false,
     appendToSingleFile: () => void writes.push("append"),
     replaceSingleFile: () => void writes.push("snapshot"),
     replace: () => {},
@@ -31,7 +30,6 @@ test("a write that makes a snapshot due is stored once if a timer runs before it
 test("a member's resume point is stored rarely if it advances, and otherwise at once", async () => {
   const stored: string[] = [];
   const recorder = {
-    hasSingleFile: false,
     appendToSingleFile(entry: Uint8Array) {
       const since = /"since":"(\d+)"/.exec(Buffer.from(entry).toString("latin1"))?.[1];
       if (since !== undefined) stored.push(since);

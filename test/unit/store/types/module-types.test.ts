@@ -1,6 +1,5 @@
 /** Tests JSON documents and suggestion dictionaries as keys: in a table, on disk and on replicas. */
 import { describe, expect, it } from "vitest";
-import { latin1 } from "../../../../src/base/latin1.ts";
 import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import { requireTypeOf } from "../../../../src/native-snapshot/needed-formats.ts";
 import { checkRecord } from "../../../../src/native-snapshot/snapshot-body.ts";
@@ -117,12 +116,6 @@ it("on a ring, the last write wins as a whole, whatever the other type", () => {
 it.each(["changes", "table"])("both types are loaded from the %s file", async (file) => {
   const node = new PersistedStore({ disk: newDisk(), fsync: "always" });
   await node.begin();
-  const version = () => {
-    const bytes = new Uint8Array(30);
-    node.disk.lend(node.runtime).read("manifest", 0, bytes);
-    return /"version":(\d+)/.exec(latin1(bytes))![1];
-  };
-  expect(version()).toBe("3");
   node.harness.run("json.set", "short", "$", SHORT);
   node.harness.run("json.set", "long", "$", LONG);
   for (let i = 0; i < 500; i++) node.harness.run("ft.sugadd", "words", `word${i}`, i + 1);
@@ -131,7 +124,6 @@ it.each(["changes", "table"])("both types are loaded from the %s file", async (f
   node.table.flush();
   if (file === "table") void node.table.writeTable();
   await node.runtime.advance(2000);
-  expect(version()).toBe("6");
   node.kill();
   const { harness } = new PersistedStore({ disk: node.disk });
   expect(harness.run("json.mget", "short", "long", ".")).toEqual([SHORT, LONG]);
