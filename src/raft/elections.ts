@@ -297,7 +297,7 @@ export class Elections {
     // stands in its place, and does not wait for its own timeout.
     const isBetter = isPre && term > this.#term && !isAtLeast(last, log.last);
     if (isBetter && this.#member.lease !== undefined && this.#role.is === "follower")
-      this.campaign();
+      this.#timeOut();
   }
 
   /**

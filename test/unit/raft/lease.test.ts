@@ -4,6 +4,7 @@
  */
 import { afterAll, describe, expect, test } from "vitest";
 import type { Message } from "../../../src/raft/message.ts";
+import { START } from "../../../src/raft/position.ts";
 import { Raft } from "../../../src/raft/raft.ts";
 import { type Change, Mutants } from "../mutant.ts";
 import { Group, text } from "./group.ts";
@@ -129,4 +130,24 @@ describe("each lease rule holds, and its test fails if the rule is removed:", ()
     const mutant = await mutants.load(broken, "raft/raft.ts");
     expect(() => history(mutant.Raft as typeof Raft)).toThrow();
   });
+});
+
+test("a learner forgets a silent leader while a member with a shorter log requests votes", () => {
+  const clock = { now: 1000 };
+  const configuration = { voters: ["a"], outgoing: [], learners: ["b"] };
+  const lease = { ms: LEASE_MS, now: () => clock.now };
+  const limits = { electionTicks: 100 };
+  const on = new Group({ raft: Raft, configuration, isVolatile: true, lease, limits });
+  on.elect("a");
+  beat(on);
+  on.settle();
+  const { raft: learner } = on.member("b");
+  expect([learner.leader, learner.holdsLog]).toEqual(["a", true]);
+  const request = { type: "ask-vote", isPre: true, isForced: false, last: START } as const;
+  for (let tick = 0; tick < 2 * limits.electionTicks; tick++) {
+    clock.now += LEASE_MS;
+    learner.tick();
+    learner.step({ ...request, from: "c", to: "b", term: learner.term + 1 });
+  }
+  expect(learner.leader).toBeUndefined();
 });
