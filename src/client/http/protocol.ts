@@ -4,6 +4,9 @@ import { encodeBase64 } from "../../base/base64.ts";
 /** The request header that selects the format of the replies: "json", "resp2" or "resp3". */
 export const FORMAT_HEADER = "upstash-response-format";
 
+/** The start of the error reply to each command of a pipeline that follows a refused SELECT. */
+export const AFTER_REFUSED_SELECT = "ERR the command was not run, because SELECT failed";
+
 /** An empty attribute, which may precede the replies in the format "resp3". */
 export const RESP3_PADDING = "|0\r\n";
 

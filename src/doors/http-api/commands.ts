@@ -2,6 +2,7 @@
  * Runs the commands of a request to the web door. No two requests use a connection at the same time.
  */
 import type { Runtime } from "../../base/runtime.ts";
+import { AFTER_REFUSED_SELECT } from "../../client/http/protocol.ts";
 import { type MemoryClient, NOT_RUN } from "../../client/memory-client.ts";
 import type { CommandArgument, PipelinedClient } from "../../client/pipelined-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -114,12 +115,14 @@ export async function runAll(
 ): Promise<WebAnswer> {
   const hasTransaction = commands.some((command) => commandName(command) === "multi");
   // A request that is sent in several parts must not be refused after its first part has run.
-  if (commands.some((command) => mayBlock(command) || withoutTypeOption(command) !== undefined))
-    context.requireSendable();
+  if (commands.some((command) => mayBlock(command) || endsPart(command))) context.requireSendable();
   const replies: (RespValue | WrittenReply)[][] = [];
   let pending: Promise<RespValue | WrittenReply>[] = [];
   let isQueued = false;
-  for (const command of hasTransaction ? commands.map(asOneCommand) : commands) {
+  for (const [index, command] of (hasTransaction
+    ? commands.map(asOneCommand)
+    : commands
+  ).entries()) {
     if (hasTransaction) isQueued = QUEUES.get(commandName(command)) ?? isQueued;
     // The earlier replies stay in memory for as long as a command blocks.
     if (!isQueued && mayBlock(command) && pending.length + replies.length !== 0) {
@@ -131,16 +134,27 @@ export async function runAll(
       }
     }
     pending.push(answerable(client, command, "pipeline", format).catch(replyIfNotRun));
-    if (withoutTypeOption(command) === undefined) continue;
-    // The types of the scanned keys must be read before the next command changes them.
+    if (!endsPart(command)) continue;
     replies.push(await Promise.all(pending));
     pending = [];
+    const last = replies.at(-1)!.at(-1)!;
+    if (isQueued || last.type !== "error" || commandName(command) !== "select") continue;
+    const text = `${AFTER_REFUSED_SELECT}: ${last.text}`;
+    replies.push(commands.slice(index + 1).map(() => ({ type: "error", text })));
+    break;
   }
   replies.push(await Promise.all(pending));
   const all = replies.flat();
   if (all[0]?.type === "error" && STOPPING.test(all[0].text)) return failure(all[0].text);
   return { status: 200, type: format.type, body: format.all(all) };
 }
+
+/**
+ * Returns true if the following commands must wait for this command's reply. After a refused SELECT,
+ * they would run in the wrong database. The types of scanned keys must be read before they change.
+ */
+const endsPart = (command: JsonCommand): boolean =>
+  commandName(command) === "select" || withoutTypeOption(command) !== undefined;
 
 /** The commands that begin (true) or end a transaction. */
 const QUEUES: ReadonlyMap<string, boolean> = new Map([

@@ -7,7 +7,7 @@ import { messageOf, RingletError } from "../../base/errors.ts";
 import { READ_COMMANDS } from "../../base/generated/commands.ts";
 import type { Timer } from "../../base/runtime.ts";
 import { decodeUtf8 } from "../../base/utf8.ts";
-import { FORMAT_HEADER, withoutPadding } from "../../client/http/protocol.ts";
+import { AFTER_REFUSED_SELECT, FORMAT_HEADER, withoutPadding } from "../../client/http/protocol.ts";
 import { replyError } from "../../client/plain-reply.ts";
 import { outcomeUnknown, PATIENCE_MS, SCRIPT } from "../../edge/requests.ts";
 import { fetchTicket, type PasswordSource, type TicketRuntime } from "../../edge/tickets.ts";
@@ -101,8 +101,8 @@ export class HttpMembers {
   }
 
   /**
-   * Tries SELECT alone, because a pipeline would continue in database 0 after a refusal. Throws the
-   * error reply, or returns the response if the whole request has failed.
+   * Tries SELECT alone, because a member of 0.9.0 continues a pipeline in database 0 after a refusal.
+   * Throws the error reply, or returns the response if the whole request has failed.
    */
   async #checkDatabase(
     database: number,
@@ -124,6 +124,8 @@ export class HttpMembers {
     const replies = withoutPadding(body);
     if (decodeUtf8(replies.subarray(0, OK.length)) === OK) return replies.slice(OK.length);
     this.#selectable.clear();
+    const [refusal, next] = decodeUtf8(replies).split("\r\n", 2);
+    if (next?.startsWith(AFTER_REFUSED_SELECT, 1)) throw replyError(refusal!.slice(1));
     throw new RingletError(
       "OUTCOME_UNKNOWN",
       "the node refused SELECT, so the command may have run in database 0: check the permissions",

@@ -12,6 +12,8 @@ function start(database = 0) {
   const states = new Map<string, "silent" | "refusing" | "slow" | "unready">();
   /** The commands other than probes, each with its member. */
   const received: string[] = [];
+  /** The databases that the members refuse, and the reply to the commands after such a SELECT. */
+  const refusals = { databases: [99], laterReply: "+ran in database 0" };
   const logins = new Set<string | null>();
   const fetch = async (url: string, { body, signal, headers }: RequestInit) => {
     const { host } = new URL(url);
@@ -26,8 +28,11 @@ function start(database = 0) {
       signal!.addEventListener("abort", () => reject(signal!.reason));
       if (state !== "silent") runtime.after(state === "slow" && !isProbe ? 20_000 : 1, resolve);
     });
-    const replyTo = (command: string) =>
-      command === "SELECT 99" ? "-NOPERM no" : command.startsWith("SELECT") ? "+OK" : `+${host}`;
+    const isRefused = refusals.databases.some((index) => commands[0] === `SELECT ${index}`);
+    const [toSelect, toOthers] = isRefused
+      ? ["-NOPERM no", refusals.laterReply]
+      : ["+OK", `+${host}`];
+    const replyTo = (command: string) => (command.startsWith("SELECT") ? toSelect : toOthers);
     const replies = commands.map((command) => `${replyTo(command)}\r\n`).join("");
     return new Response(replies, { headers: { "content-type": "application/octet-stream" } });
   };
@@ -47,7 +52,7 @@ function start(database = 0) {
       await runtime.advance(50);
     }
   };
-  return { client: statelessClient(parts, fetch), states, received, logins, advance };
+  return { client: statelessClient(parts, fetch), states, received, refusals, logins, advance };
 }
 
 it.each(["silent", "refusing", "unready"] as const)(
@@ -102,6 +107,19 @@ it("a command is sent only to a database that can be selected", async () => {
   expect(calls).toEqual([{ value: "a" }, { value: "a" }, { code: "NOPERM" }]);
   const write = "a: SELECT 3, INCR n";
   expect(received).toEqual(["a: SELECT 3", write, write, "a: SELECT 99"]);
+});
+
+it.each([
+  ["-ERR the command was not run, because SELECT failed: NOPERM no", "NOPERM"],
+  ["+ran in database 0", "OUTCOME_UNKNOWN"],
+])("after a database is withdrawn, the reply %s gives %s", async (laterReply, code) => {
+  const { client, refusals, advance } = start(3);
+  void client.get("n");
+  await advance(500);
+  Object.assign(refusals, { databases: [3], laterReply });
+  const call = watch(client.execute(["INCR", "n"]));
+  await advance(500);
+  expect(call).toEqual({ code });
 });
 
 it("a ticket is used for half of its lifetime", async () => {

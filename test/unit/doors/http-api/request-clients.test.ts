@@ -174,3 +174,40 @@ describe("a request that blocks", () => {
     expect(admin.raw("INFO", "commandstats")).not.toContain("rpush");
   });
 });
+
+describe("a pipeline", () => {
+  it("runs no command after a refused SELECT", async () => {
+    const { admin, send } = await start();
+    const replies = await send([
+      ["INCR", "before"],
+      ["SELECT", 999],
+      ["INCR", "n"],
+      ["SELECT", 1],
+      ["INCR", "n"],
+    ]);
+    const refusal = "ERR DB index is out of range";
+    const notRun = { error: `ERR the command was not run, because SELECT failed: ${refusal}` };
+    expect(JSON.parse(replies.slice(4))).toEqual([
+      { result: 1 },
+      { error: refusal },
+      notRun,
+      notRun,
+      notRun,
+    ]);
+    expect(admin.raw("KEYS", "*")).toBe("*1\r\n$6\r\nbefore\r\n");
+  });
+
+  it("continues after a SELECT that succeeds, or that is queued in a transaction", async () => {
+    const { send } = await start();
+    const replies = await send([
+      ["SELECT", 1],
+      ["INCR", "n"],
+      ["MULTI"],
+      ["SELECT", 2],
+      ["INCR", "n"],
+      ["EXEC"],
+    ]);
+    const results = JSON.parse(replies.slice(4)).map(({ result }) => result);
+    expect(results).toEqual(["OK", 1, "OK", "QUEUED", "QUEUED", ["OK", 1]]);
+  });
+});
