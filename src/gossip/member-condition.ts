@@ -8,23 +8,23 @@ export interface MemberCondition extends WriteFindings {
   /** The default read and write consistency levels. Empty if all databases are strict. */
   readonly levels: readonly string[];
   readonly hasDiskFailure: boolean;
-  /** True if the member's disk has stopped completing syncs. Omitted up to release 0.8.0. */
+  /** True if the member's disk has stopped completing syncs. */
   readonly hasHungDisk?: boolean | undefined;
-  /** The member's links that stay broken or slow. Omitted if none is, and up to release 0.8.0. */
+  /** The member's links that stay broken or slow. Omitted if none is. */
   readonly badLinks?: readonly BadLink[] | undefined;
-  /** The reason why the member cannot reach its backend. Omitted up to release 0.6.0. */
+  /** The reason why the member cannot reach its backend. */
   readonly backendOutage?: string | undefined;
   /** The error with which the backend of a ring's only member refuses commands. */
   readonly backendRefusal?: string | undefined;
-  /** True if the member runs no commands because of its clock. Omitted up to release 0.6.0. */
+  /** True if the member runs no commands because of its clock. */
   readonly hasWrongClock?: boolean | undefined;
-  /** True if the member has just refused a connection at maxclients. Omitted up to release 0.7.0. */
+  /** True if the member has just refused a connection at maxclients. */
   readonly isAtMaxClients?: boolean | undefined;
   /** The codes of the health rules that the status must report. Omitted up to release 0.9.0. */
   readonly findings?: readonly string[] | undefined;
   /**
    * True while clients should avoid the member, because it stays unready. Release 0.9.0 sets it only
-   * for a member that has stepped aside, and reports it as that. Omitted up to release 0.8.0.
+   * for a member that has stepped aside, and reports it as that.
    */
   readonly hasSteppedAside?: boolean | undefined;
   /** True if the last attempt to write the RDB file failed. */
@@ -55,7 +55,7 @@ export interface MemberCondition extends WriteFindings {
   readonly lacksVotes: boolean;
   /**
    * The values of the settings that should be equal in a strict cluster, by their names in CONFIG GET.
-   * Omitted without strict databases, and up to release 0.8.0.
+   * Omitted without strict databases.
    */
   readonly settings?: Readonly<Record<string, string>> | undefined;
   /**

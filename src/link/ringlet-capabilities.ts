@@ -1,4 +1,7 @@
-/** The built-in capabilities. A node advertises only the values that it can actually use. */
+/**
+ * The built-in capabilities. A node advertises only the values that it can actually use. Every
+ * supported release has all of them, but release 0.9.0 takes a peer that omits one for an older one.
+ */
 import { LATEST_RING_FORMAT, RING_FORMAT } from "../base/ring-format.ts";
 import type { Capability } from "./capability.ts";
 
@@ -22,27 +25,18 @@ export const VALUE_STAMPS: Capability<boolean> = {
 /** The compression methods for frames. */
 export const COMPRESSION_NAMES = ["none"] as const;
 
-/** The lowest ANTI_ENTROPY value at which replicas compare digests of their ranges. */
-export const COMPARES_RANGES = 3;
-
 /**
  * Support for comparing and copying data between replicas. 1: copying a range in pages of records.
  * 3: also comparing digests. 2 is not supported: it stands for digests that cover hashes
  * differently, so equal replicas would never match.
  */
-export const ANTI_ENTROPY = numbers("ringlet_anti_entropy", [1, COMPARES_RANGES]);
-
-/**
- * The lowest MEMBERS value at which members can join and leave a running cluster
- * (ring/membership/messages.ts).
- */
-export const MEMBERS_CHANGE = 2;
+export const ANTI_ENTROPY = numbers("ringlet_anti_entropy", [1, 3]);
 
 /**
  * Support for MEMBERS frames. 0: none. 1: member records, gossip and pings
  * (gossip/member-messages.ts). 2: also topologies.
  */
-export const MEMBERS = numbers("ringlet_members", [0, 1, MEMBERS_CHANGE]);
+export const MEMBERS = numbers("ringlet_members", [0, 1, 2]);
 
 /**
  * Support for capabilities that do not fit in the advertisement. 0: they are not sent. 1: they are
@@ -66,16 +60,10 @@ export const COMPRESSION = names("ringlet_compression", COMPRESSION_NAMES, COMPR
 export const PART_READS = numbers("ringlet_part_reads", [0, 1]);
 
 /**
- * The lowest MESSAGES value at which a member states which script messages its own messages must be
- * delivered after.
- */
-export const MESSAGES_FOLLOW = 2;
-
-/**
  * Support for pub/sub messages and subscriptions (ring/messages/records.ts). 0: no. 1: yes. 2: also
  * ordering dependencies.
  */
-export const MESSAGES = numbers("ringlet_messages", [0, 1, MESSAGES_FOLLOW]);
+export const MESSAGES = numbers("ringlet_messages", [0, 1, 2]);
 
 /** Support for large Raft packets in parts (ring/peers/group-parts.ts). 0: no. 1: yes. */
 export const GROUP_PARTS = numbers("ringlet_group_parts", [0, 1]);

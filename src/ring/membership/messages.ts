@@ -1,6 +1,6 @@
 /**
  * The messages that members exchange about the topology. They are sent as JSON in
- * REQUEST_KIND.topology, and only on links with the MEMBERS_CHANGE capability.
+ * REQUEST_KIND.topology.
  */
 import { parseObject } from "../../link/host-frame.ts";
 import type { Accepted, Ballot, Runs, ToldVotes, Vote } from "./ballots.ts";
@@ -20,7 +20,7 @@ export interface Progress {
   readonly isLinked: boolean;
   /** The estimated remaining copy time, in ms. Omitted if the member is not copying. */
   readonly leftMs?: number | undefined;
-  /** True while the member delivers or awaits the writes of a leaving member. Older releases omit it. */
+  /** True while the member delivers or awaits the writes of a leaving member. */
   readonly awaitsWrites?: true | undefined;
   /**
    * A human-readable description of what still depends on the leaving members, and of what an
@@ -70,13 +70,13 @@ export interface WantedChange {
 
 /** The request of a node that was started with --join. */
 export interface JoinRequest extends JoinOptions {
-  /** True for a Durable Object, to which a refusal names options. Older releases omit it. */
+  /** True for a Durable Object, to which a refusal names options. */
   readonly isObject?: boolean | undefined;
-  /** True if the node's clients must authenticate. Older releases omit this field. */
+  /** True if the node's clients must authenticate. */
   readonly requiresAuth?: boolean | undefined;
-  /** The node's explicit values for what all members must agree on. Older releases omit it. */
+  /** The node's explicit values for what all members must agree on. */
   readonly agreed?: AgreedOptions | undefined;
-  /** The node's --maxmemory, or 0 if it has no limit. Older releases omit it. */
+  /** The node's --maxmemory, or 0 if it has no limit. */
   readonly maxMemoryBytes?: number | undefined;
 }
 
@@ -134,11 +134,11 @@ export interface TopologyAnswers {
   readonly join: {
     readonly document: TopologyDocument;
     readonly self: number;
-    /** Whether the cluster requires clients to authenticate. Older releases omit it. */
-    readonly membersRequireAuth?: boolean | undefined;
-    /** The settings of the member that answers. Older releases omit them. */
-    readonly settings?: SharedSettings | undefined;
-    /** Omitted by older releases, and for a member that restarts. */
+    /** Whether the cluster requires clients to authenticate. */
+    readonly membersRequireAuth: boolean;
+    /** The settings of the member that answers. */
+    readonly settings: SharedSettings;
+    /** Omitted for a member that restarts. */
     readonly growth?: GrowthNotes | undefined;
   };
 }

@@ -13,10 +13,10 @@ import { Route } from "./route.ts";
 
 export interface OutgoingParts {
   readonly runtime: Pick<Runtime, "monotonic">;
-  /** Returns the open session with the member, if that member supports Pub/Sub. */
+  /** Returns the open session with the member. */
   link(): LinkSession | undefined;
-  /** Returns true if both ends of a session number their frames and relay packets. */
-  canRelay(session: LinkSession): boolean;
+  /** True if this node numbers its frames and relays packets. */
+  readonly canRelay: boolean;
   /** Returns true if the member may be running, according to the failure detector or its packets. */
   mayBeRunning(): boolean;
   /** Sends a packet for the member on its own link. */
@@ -132,7 +132,7 @@ export class OutgoingFrames {
   tick(now: number): void {
     const parts = this.#parts;
     const link = parts.link();
-    if (link !== undefined && !parts.canRelay(link)) this.#route.via = undefined;
+    if (link !== undefined && !parts.canRelay) this.#route.via = undefined;
     else if (this.#route.tick(link, now)) this.#probe(now);
     this.update();
     if (this.#session !== undefined) this.#discardArrived(this.#session, now);
@@ -174,7 +174,7 @@ export class OutgoingFrames {
 
   #resumeOn(session: LinkSession): void {
     const queue = this.#queue;
-    this.isNumbered = this.#parts.canRelay(session);
+    this.isNumbered = this.#parts.canRelay;
     if (this.isNumbered) {
       const { cursor: number, firstUnsent } = queue;
       this.#parts.sendOn(session, { type: "resume", number, firstUnsent });

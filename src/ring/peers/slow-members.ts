@@ -123,16 +123,13 @@ export class SlowMembers implements SlowMembersView {
     this.#voters = members;
     const votesOf = (member: Member) => {
       const state = peers.of(member.index)?.state;
-      if (member === self) return this.votes;
-      return state === undefined ? [] : state.slow;
+      return member === self ? this.votes : (state?.slow ?? []);
     };
-    const named = new Set(members.flatMap((member) => votesOf(member) ?? []));
+    const named = new Set(members.flatMap(votesOf));
     const slow = members.filter(({ index, datacenter }) => {
       if (!named.has(index)) return false;
       const all = members.filter((voter) => voter.datacenter === datacenter).map(votesOf);
-      // A member of an earlier release does not vote, and would keep choosing the slow executor.
-      if (all.includes(undefined)) return false;
-      return all.filter((votes) => votes!.includes(index)).length >= majority(all.length);
+      return all.filter((votes) => votes.includes(index)).length >= majority(all.length);
     });
     if (slow.length !== peers.slow.size || slow.some((member) => !peers.slow.has(member)))
       this.#change(new Set(slow));

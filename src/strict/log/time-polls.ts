@@ -1,6 +1,6 @@
 /**
- * Asks other members for their clocks, and answers such polls. Packets are JSON, on a channel that
- * 0.5.0 and earlier ignore.
+ * Asks other members for their clocks, and answers such polls. Packets are JSON, on a channel of
+ * their own.
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { nodeOf } from "../../group/membership/member-id.ts";
@@ -26,8 +26,8 @@ export interface TimePoll {
 export interface TimeAnswer {
   readonly answers: number;
   readonly wall: number;
-  /** The member's LogClock, or null if that is not set. Members of 0.6.0 omit it. */
-  readonly clock?: {
+  /** The member's LogClock, or null if that is not set. */
+  readonly clock: {
     readonly time: number;
     readonly rewoundMs: number;
     readonly isGuess: boolean;

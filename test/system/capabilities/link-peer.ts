@@ -60,10 +60,17 @@ export interface PeerOptions {
   readonly more?: Buffer;
 }
 
-/** The capabilities that a node needs for a link with framing version 2. */
+/** The built-in capabilities that a member must advertise. */
 export const OF_NODES: readonly Offer[] = [
+  ["ringlet_anti_entropy", [u32(1), u32(3)]],
+  ["ringlet_data", [Uint8Array.of(1), Uint8Array.of(8)]],
   ["ringlet_framing", [u32(1), u32(2)]],
+  ["ringlet_group_parts", [u32(0), u32(1)]],
+  ["ringlet_members", [u32(0), u32(1), u32(2)]],
+  ["ringlet_messages", [u32(0), u32(1), u32(2)]],
   ["ringlet_more", [u32(0), u32(1)]],
+  ["ringlet_part_reads", [u32(0), u32(1)]],
+  ["ringlet_relay", [u32(0), u32(1)]],
 ];
 
 export class LinkPeer {
@@ -151,6 +158,7 @@ export class LinkPeer {
     }
     if (frame.type !== HELLO) throw new Error(`a frame of type ${frame.type}: ${frame.body}`);
     const node = JSON.parse(frame.body.toString());
+    const { address: _, ...sharedState } = node.facts.state;
     const nonce = randomBytes(32);
     const epoch = randomBytes(12).toString("hex");
     const hello = Buffer.from(
@@ -166,7 +174,7 @@ export class LinkPeer {
           tokens: ["0"],
           epoch,
           now: Date.now(),
-          state: { ...node.facts.state, epoch, runId: epoch, fenced: false, known: {} },
+          state: { ...sharedState, epoch, runId: epoch, fenced: false, known: {} },
         },
       }),
     );

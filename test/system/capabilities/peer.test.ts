@@ -1,7 +1,8 @@
 // Tests capability negotiation on the wire, between a node and a peer written only from the
 // protocol description.
 
-import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
+import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { RELAY } from "../../../src/link/ringlet-capabilities.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { AT_ONE } from "../helpers/levels.ts";
@@ -44,8 +45,9 @@ beforeEach(async () => {
     capabilities: [number("aae", 1), number("framing", 1, 2, 3)],
     log: { debug() {}, info() {}, warn, error: warn },
   });
+  // This runs after the peers have closed, so the node does not wait for their answers.
+  onTestFinished(() => node.close());
 });
-afterEach(() => node.close());
 
 async function link(offers: readonly Offer[], more?: readonly Offer[]): Promise<LinkPeer> {
   const peer = await LinkPeer.link({
@@ -101,6 +103,35 @@ it("peers agree on the best shared value, or use their lowest value if they shar
     ["r2", "framing", 1, 2],
     ["r2", "framing", 2, 3],
   ]);
+});
+
+const OLD_RELEASE = /runs Ringlet 0\.8\.0 or earlier, .*: upgrade it to 0\.9\.0 first/;
+
+it.each(["ringlet_relay", "ringlet_data"])(
+  "a member without %s is refused as an old release, and both sides get the reason",
+  async (missing) => {
+    const first = advertisement(OF_NODES.filter(([name]) => name !== missing));
+    await expect(LinkPeer.link({ port, rack: "r2", first })).rejects.toThrow(OLD_RELEASE);
+    await until(() => warnings.some((text) => OLD_RELEASE.test(text)));
+    expect(node.members()[1]!.link).toBeUndefined();
+    await link([]);
+    await until(() => node.members()[1]!.link !== undefined);
+  },
+);
+
+it("a new node does not join through a member of an old release", async () => {
+  // The new node receives the first hello, so it is the first to see the other's capabilities.
+  const merge = vi.spyOn(RELAY, "merge").mockReturnValue(0);
+  onTestFinished(() => merge.mockRestore());
+  const [own] = (await freePorts(1)) as [number];
+  const cluster = { join: [`127.0.0.1:${port}`], listen: { port: own } };
+  const joining = createNode({ data: false, listen: "127.0.0.1:0", cluster });
+  await expect(joining).rejects.toMatchObject({
+    code: "CANNOT_JOIN",
+    message: expect.stringMatching(OLD_RELEASE),
+  });
+  await until(() => warnings.some((text) => /refused this node .*Ringlet 0\.8\.0/.test(text)));
+  expect(node.members()).toHaveLength(2);
 });
 
 const entry = (name: string, ...rest: Buffer[]) =>

@@ -35,9 +35,9 @@ const CASES: readonly (readonly [string, Omit<ClusterOptions, "places">, RegExp]
     /it has --hash-tag (\{\}|none), and this node has --hash-tag (none|\{\})/,
   ],
   [
-    "the hsieh of earlier releases on one side only",
+    "hsieh_signed on one side only",
     { flagsOf: (i) => ["--hash", i === 0 ? "hsieh" : "hsieh_signed"] },
-    /set hash: hsieh_signed on the upgraded members/,
+    /it has --hash hsieh(_signed)?, and this node has --hash hsieh/,
   ],
 ];
 

@@ -1,7 +1,5 @@
 // Tests that an import into a ring succeeds only when enough replicas have its data.
-import { expect, it, onTestFinished, vi } from "vitest";
-import { Ring } from "../../../src/ring/ring.ts";
-import { REQUEST_KIND } from "../../../src/ring/ring-api.ts";
+import { expect, it } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { places } from "../helpers/cluster-harness.ts";
 import { ask, exported, importTo, QUORUM, range, startNode, startRing } from "./import-rig.ts";
@@ -24,21 +22,6 @@ it("a quorum of each rack's members has the keys when the import ends", async ()
   expect(ownKeys(ring.node(2))).toBe(ownKeys(ring.node(0)));
   await importTo(ring.node(1), path);
   expect(ownKeys(ring.node(2)) + ownKeys(ring.node(3))).toBe(KEYS);
-});
-
-it("a member that does not know the request, as release 0.7.0, counts towards the quorum", async () => {
-  const { onRequest } = Ring.prototype;
-  const spy = vi.spyOn(Ring.prototype, "onRequest").mockImplementation(function (
-    this: Ring,
-    ...args
-  ) {
-    if (args[0] !== REQUEST_KIND.importRecords) onRequest.apply(this, args);
-  });
-  onTestFinished(() => spy.mockRestore());
-  const [path, ring] = [await file(), await startRing(places(2))];
-  expect(spy).toHaveBeenCalledWith(REQUEST_KIND.importRecords, expect.anything());
-  await importTo(ring.node(0), path);
-  expect(ownKeys(ring.node(1))).toBe(KEYS);
 });
 
 it("a level that spans datacenters needs a quorum in each", async () => {

@@ -396,7 +396,6 @@ OWNER                 MACHINE  STATE     FOR
       { strict: { ...group, logVersion: { current: 7, latest: 8, blockers } } },
     ],
     ["format 6. Upgrade.", { format: { current: 5, latest: 6, blockers: [], pending: "Upgrade" } }],
-    ["Repair with 10.0.0.2:8101 is paused", { repairPausedWith: [1] }],
     ["Tombstones of deleted keys: 5.", { tombstones: { ...tombstones, waitingFor: [2] } }],
   ])("keeps the warning: %s", (warning, changes) => {
     expect(summary({ ...RING, tombstones })).not.toContain(warning);

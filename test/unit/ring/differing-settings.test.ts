@@ -42,9 +42,3 @@ it("compares the changed defaults only when no member of release 0.9.0 runs", ()
   expect(differing(older, { ...newer, settings: { "answer-as": "cluster" } })).toHaveLength(1);
   expect(differing(chosen, newer)).toEqual(["answer-as: 0 / 1", "one-server: 0 / 1"]);
 });
-
-it("knows of an older release only that it lacks --one-server", () => {
-  const newer = (value: string) => ({ settings: { maxmemory: "1", "one-server": value } });
-  expect(differing({}, newer("no"))).toEqual([]);
-  expect(differing({}, newer("yes"))).toEqual(["one-server: 0 / 1"]);
-});

@@ -134,7 +134,6 @@ export class FakeNode implements RingPort {
   seemsFenced = false;
   refusal: string | undefined = undefined;
   isStarting = false;
-  hasOlderMembers = false;
   remembered = 100;
   readonly #cluster: FakeCluster;
   readonly #placement: Placement;

@@ -1,7 +1,6 @@
 // Tests that large entries and long commands cause no election, with whole nodes in virtual time.
 import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
-import { GROUP_PARTS } from "../../../src/link/ringlet-capabilities.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { CALM_PATH } from "../../../src/sim/network.ts";
 import { keepSending, runLongCommand, warningsOf, work } from "../ring/blocked-member.ts";
@@ -50,17 +49,10 @@ async function start(settings: Partial<SettingValues> = {}) {
 
 describe("on slow links", () => {
   it.each([
-    { at: "the leader", hasParts: true, copies: 2 },
-    { at: "a follower", hasParts: true, copies: 3 },
-    { at: "a follower", hasParts: false, copies: 3 },
-  ])("a large value at $at crosses each link once (in parts: $hasParts)", async (row) => {
+    { at: "the leader", copies: 2 },
+    { at: "a follower", copies: 3 },
+  ])("a large value at $at crosses each link once", async (row) => {
     const { ring, leader, followers, slowDown, copies, expectCalm } = await start();
-    for (const { served } of row.hasParts ? [] : ring.nodes) {
-      for (const session of served!.node.ring!.hub.sessions()) {
-        const capability = session.capability.bind(session);
-        session.capability = (name) => (name === GROUP_PARTS.name ? 0 : capability(name));
-      }
-    }
     const client = await ring.connect(row.at === "the leader" ? leader : followers[0]);
     const stop = await keepSending(ring, ["INCR n", "GET n"]);
     slowDown();

@@ -74,8 +74,6 @@ describe("HSCAN cursors", () => {
       }
       expect(Walker.memberOf(BigInt(walkers[1]!.cursor(1)), members)).toBe(members - 1);
     }
-    const nameless = new Walker(5, 1, 3, () => true);
-    expect([nameless.cursor(600), nameless.placeOf(600n)]).toEqual([600, 600]);
     expect(Walker.memberOf(12n, 3)).toBeUndefined();
     expect(Walker.memberOf(2n ** 63n, 3)).toBeUndefined();
   });

@@ -194,18 +194,6 @@ it("a quorum read on a replica without a copy waits for the replica that has one
   expect(await ring.ask(third, words("LLEN k"))).toEqual([1]);
 });
 
-it("a removal is one step if a replica cannot take slices", async () => {
-  const ring = await startRing();
-  const [executor, old] = ring.replicasOf("k") as [SimNode, SimNode];
-  await ring.ask(executor, ...LIST.fill);
-  vi.spyOn(ringOf(executor), "holdsRemovals").mockImplementation(
-    ({ address }) => address.host !== old.host,
-  );
-  const trimming = (await ring.connect(old))(words("LTRIM k -1 -1"));
-  await expectOneStep(ring, ring.nodes);
-  expect(await ring.finish(trimming)).toEqual(["OK"]);
-});
-
 it.each([
   ["three replicas", places({ dc1: 3 })],
   ["a sole replica", TWO_PER_RACK.slice(0, 2)],

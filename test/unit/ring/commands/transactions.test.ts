@@ -150,22 +150,6 @@ describe("WATCH", () => {
       }
     }
   });
-
-  it("uses the previous release's version format for a missing key while older members remain", async () => {
-    const cluster = new FakeCluster();
-    const key = cluster.keyOf(1);
-    await cluster.node(2).run("DC_QUORUM", "del", key);
-    const [own] = await watch(cluster.node(1), "DC_QUORUM", key);
-    expect(own!.version).toMatch(/^-\d+\.\d+$/);
-    for (const node of cluster.nodes) node.hasOlderMembers = true;
-    cluster.node(0).isFenced = true;
-    const [told] = await watch(cluster.node(0), "DC_QUORUM", key);
-    expect(told!.version).toBe("");
-    cluster.node(0).isFenced = false;
-    const watched = [own!, told!];
-    expect(await exec(cluster.node(0), "DC_QUORUM", [["incr", key]], watched)).toEqual([":1\r\n"]);
-    expect(await exec(cluster.node(0), "DC_QUORUM", [["incr", key]], watched)).toBeUndefined();
-  });
 });
 
 describe("queued commands", () => {

@@ -4,7 +4,6 @@
  * so a thousand members are feasible.
  */
 import type { LinkSession } from "../../../../src/link/link.ts";
-import { MEMBERS_CHANGE } from "../../../../src/link/ringlet-capabilities.ts";
 import type { TopologyDocument } from "../../../../src/ring/membership/document.ts";
 import { firstDocument } from "../../../../src/ring/membership/edits.ts";
 import { topologyFrom } from "../../../../src/ring/membership/from-document.ts";
@@ -136,7 +135,6 @@ export class Keepers {
       link,
       isOpen: true,
       peer: { state },
-      capability: () => MEMBERS_CHANGE,
       close: () => {
         this.closed++;
       },

@@ -5,7 +5,6 @@ import { FieldWriter } from "../../../../src/base/fields.ts";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { decodeRequest } from "../../../../src/link/host-frame.ts";
-import { MESSAGES } from "../../../../src/link/ringlet-capabilities.ts";
 import { MessageLinks, type MessageRing } from "../../../../src/ring/messages/message-links.ts";
 import { readRecords, writeFollows, writeMessage } from "../../../../src/ring/messages/records.ts";
 import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
@@ -18,12 +17,7 @@ class FakeLink {
   readonly heard: string[] = [];
   bufferedBytes = 0;
   drain: (() => void) | undefined;
-  readonly #knows: 0 | 1 | 2;
 
-  constructor(knows: 0 | 1 | 2) {
-    this.#knows = knows;
-  }
-  capability = (name: string) => (name === MESSAGES.name ? this.#knows : 0);
   whenDrained(task: () => void): void {
     this.drain = task;
   }
@@ -107,20 +101,8 @@ function unmetLinksTo(...links: FakeLink[]) {
   return { messages, beginTurn, endTurn, meet, hear, told, ask, asked };
 }
 
-it("no pub/sub messages are sent to a member whose release does not support them", () => {
-  const [old, present] = [new FakeLink(0), new FakeLink(1)];
-  const { messages, endTurn, meet } = unmetLinksTo(old, present);
-  meet(0);
-  meet(1);
-  messages.publish("channel", ROOM, TEXT.encode("hello"));
-  messages.note("channel", ROOM, 4);
-  endTurn();
-  expect(old.heard).toEqual([]);
-  expect(present.heard).toEqual(["reset", "room has 3", "room 5", "room has 4"]);
-});
-
 it("a long message goes to one member in each turn, and stays before later messages", () => {
-  const links = [new FakeLink(1), new FakeLink(1)];
+  const links = [new FakeLink(), new FakeLink()];
   const { messages, beginTurn, endTurn } = linksTo(...links);
   const heard = () => links.map((link) => link.heard.join());
   messages.publish("channel", ROOM, new Uint8Array(2_000_000));
@@ -134,7 +116,7 @@ it("a long message goes to one member in each turn, and stays before later messa
 });
 
 it("messages queue in order while a link is congested, and are dropped if the queue is too large", () => {
-  const link = new FakeLink(1);
+  const link = new FakeLink();
   const { messages, beginTurn, endTurn } = linksTo(link);
   link.bufferedBytes = 10_000_000;
   for (const megabytes of [1, 30, 30, 20, 2]) {
@@ -155,20 +137,19 @@ it("messages queue in order while a link is congested, and are dropped if the qu
   );
 });
 
-it("a member announces once that it has received a script's message, only to peers that support it", () => {
-  const [old, present] = [new FakeLink(1), new FakeLink(2)];
-  const { messages, endTurn } = linksTo(old, present);
+it("a member announces once that it has received a script's message", () => {
+  const present = new FakeLink();
+  const { messages, endTurn } = linksTo(present);
   messages.follow({ heard: 7, applied: 7, reach: () => undefined });
   for (const text of ["one", "three"]) {
     messages.publish("channel", ROOM, TEXT.encode(text));
     endTurn();
   }
-  expect(old.heard).toEqual(["room 3", "room 5"]);
   expect(present.heard).toEqual(["follows 7", "room 3", "room 5"]);
 });
 
 it("a reply to a script's message, and its sender's later messages, wait for that message", async () => {
-  const { messages, hear, told } = linksTo(new FakeLink(2), new FakeLink(2));
+  const { messages, hear, told } = linksTo(new FakeLink(), new FakeLink());
   let reached = () => {};
   messages.follow({
     heard: 0,
@@ -189,7 +170,7 @@ it("a reply to a script's message, and its sender's later messages, wait for tha
 });
 
 it("an exchange follows the frames that are queued for a congested link", async () => {
-  const link = new FakeLink(2);
+  const link = new FakeLink();
   const { messages, endTurn, ask, asked } = linksTo(link);
   link.bufferedBytes = 10_000_000;
   messages.publish("channel", ROOM, TEXT.encode("hello"));

@@ -1,6 +1,5 @@
 // Tests that Pub/Sub messages travel around a broken or slow link, at most once and in order.
 import { expect, it, vi } from "vitest";
-import { RELAY } from "../../../../src/link/ringlet-capabilities.ts";
 import { FrameQueue } from "../../../../src/ring/messages/frame-queue.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
@@ -235,14 +234,4 @@ it("nothing is relayed in a healthy cluster, after a pause or in a restart", asy
   to.start();
   await ring.whole();
   expect(ring.cluster.log.filter((line) => JSON.stringify(line).includes("relayed"))).toEqual([]);
-});
-
-it("a member of an earlier release is not used as the third member", async () => {
-  const { from, third, to, publishFor, link } = await start();
-  const session = linkBetween(from, third)!;
-  const capability = session.capability.bind(session);
-  session.capability = (name) => (name === RELAY.name ? 0 : capability(name));
-  link("block");
-  await publishFor(3500);
-  expect(isRelayed(from, to)).toBe(false);
 });

@@ -99,19 +99,6 @@ describe("a peer in the cluster-wide map", () => {
     },
   );
 
-  it("whose release lacks the map is sent nothing more until it reconnects", async () => {
-    const links = new Links();
-    await links.tell("up");
-    links.failsWith = "UNKNOWN_KIND";
-    links.map.set("a", 1);
-    await links.pass(5000);
-    expect([links.sent, links.pending]).toEqual([["a"], 0]);
-    links.failsWith = undefined;
-    await links.tell("down");
-    await links.tell("up");
-    expect(links.sent.at(-1)).toBe("digest");
-  });
-
   it("that is a Dynomite node is sent nothing, and not waited for", async () => {
     const links = new Links();
     links.isDynomite = true;

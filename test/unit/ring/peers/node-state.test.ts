@@ -25,8 +25,6 @@ const STATE: NodeState = {
   format: 2,
   postponesFormat: true,
   lacksLua: true,
-  comparesEntries: true,
-  holdsRemovals: true,
   bindsDatabases: true,
 };
 
@@ -34,18 +32,6 @@ const asSent = (state: Record<string, unknown>): unknown => JSON.parse(JSON.stri
 
 test("a node's state round-trips through JSON", () => {
   expect(stateFromJson(asSent(stateToJson(STATE)))).toEqual(STATE);
-});
-
-test("a fenced node that gives no reason is assumed to have lost its data", () => {
-  for (const fenced of [true, false]) {
-    const { forgetful: _, ...rest } = stateToJson({ ...STATE, fenced });
-    expect(stateFromJson(asSent(rest))).toMatchObject({ fenced, forgetful: fenced });
-  }
-});
-
-test("a release without ring formats uses the initial format", () => {
-  const { format: _, postponesFormat: __, ...rest } = stateToJson(STATE);
-  expect(stateFromJson(asSent(rest))).toMatchObject({ format: 1, postponesFormat: false });
 });
 
 test.each([

@@ -34,17 +34,14 @@ it("the first shard wins a conflict, and an index that only a later shard has is
   expect(repairsOf(wanted, wanted)).toEqual([]);
 });
 
-it.each([
-  ["a coordinator", "\0+OK\r\n", [0]],
-  ["an older release", "+OK\r\n", [0, 1, 2]],
-])("each shard runs a change once if shard 0 has %s", async (_, reply, expected) => {
+it("a change is sent only to the coordinator in shard 0", async () => {
   const called: number[] = [];
   const callWhole = async (shard: number) => {
     called.push(shard);
-    return [{ shard, bytes: fromLatin1(reply) }];
+    return [{ shard, bytes: fromLatin1("\0+OK\r\n") }];
   };
   const router = { map: { all: [0, 1, 2] }, callWhole } as unknown as Router;
   const call = commandCall(NOBODY, wordsOf("FUNCTION FLUSH"), true);
   expect(latin1(await writeInOrder(router, call))).toBe("+OK\r\n");
-  expect(called).toEqual(expected);
+  expect(called).toEqual([0]);
 });

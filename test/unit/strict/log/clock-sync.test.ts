@@ -1,7 +1,6 @@
 /** Tests that the time of strict databases survives restarts, copies and changes of the leader. */
 import { expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
-import { LOG_VERSION } from "../../../../src/base/log-version.ts";
 import { START_MS } from "../../../../src/sim/process.ts";
 import { TIME_CHANNEL, type TimeAnswer } from "../../../../src/strict/log/time-polls.ts";
 import { Cluster, proposalOf, type Seat } from "../cluster-under-test.ts";
@@ -154,26 +153,5 @@ it("a leader ignores the time of a log with a step back that its own log lacks",
   }));
   for (const seat of [leader, other]) boot(cluster, seat);
   await cluster.ready();
-  expect(await ahead(cluster)).toBeCloseTo(0, 0);
-});
-
-it.each([
-  ["0.6.0", LOG_VERSION.rewinds, ({ answers, wall }: TimeAnswer) => ({ answers, wall })],
-  ["0.5.0", LOG_VERSION.waitInScripts, () => undefined],
-])("a member continues the time of members that answer like %s", async (_, version, change) => {
-  const cluster = await Cluster.start({ versions: [version, version, version] });
-  const [upgraded, other] = cluster.followers as [Seat, Seat];
-  for (const seat of [cluster.leader, other]) answer(seat, change);
-  await cluster.advance(QUIET_MS);
-  boot(cluster, upgraded);
-  await lead(cluster, upgraded);
-  expect(await ahead(cluster)).toBeCloseTo(0, 0);
-
-  await lead(cluster, other);
-  await cluster.run(other, ...LOCK);
-  boot(cluster, upgraded);
-  for (const seat of cluster.seats) jump(cluster, seat, HOUR_MS);
-  await cluster.advance(2500);
-  await lead(cluster, upgraded);
   expect(await ahead(cluster)).toBeCloseTo(0, 0);
 });

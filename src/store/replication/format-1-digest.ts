@@ -1,7 +1,7 @@
 /**
- * Computes the digest of a hash as releases with only ring format 1 do. Those releases compare it
- * in quorum reads and in WATCH, and the kernel's key version would never match it. The computation
- * reads the whole hash, so recent results are cached.
+ * Computes the digest of a hash that WATCH compares in ring format 1. Members of release 0.9.0 use
+ * it, and the kernel's key version would never match it. The computation reads the whole hash, so
+ * recent results are cached.
  */
 import { fromLatin1 } from "../../base/latin1.ts";
 import { decodeWrite } from "../../link/frame.ts";
@@ -14,9 +14,7 @@ import { stateFrames } from "./state-frames.ts";
 /** The number of digests that are cached. */
 const MAX_CACHED = 256;
 
-export class LegacyDigests {
-  /** The link numbers of the peers that compare these digests. */
-  readonly links = new Set<number>();
+export class Format1Digests {
   readonly #store: Table;
   /** The digests by the kernel's version of the hash, oldest first. */
   readonly #cached = new Map<bigint, bigint>();
