@@ -24,6 +24,15 @@ export class LoginRefusedError extends CannotAskError {
   }
 }
 
+/** The node runs a release before 0.9.0. */
+export class OldNodeError extends CannotAskError {
+  constructor(at: string, release: string) {
+    super(
+      `the node at ${at} runs ${release}, and this command needs 0.9.0 or later: use that node's own \`ringlet\` command, or upgrade the node`,
+    );
+  }
+}
+
 /** The address is that of a Worker with several shards, each of which needs its own connection. */
 export class ShardedError extends CannotAskError {
   readonly shards: readonly NodeAccess[];

@@ -38,8 +38,8 @@ export interface EntropyChannelParts {
   readonly sink: StreamSink;
   /** Returns true if only Ringlet nodes can read the current format. Default: false. */
   readonly isForNodes?: () => boolean;
-  /** Returns true if the source can send marks now. Default: false. */
-  readonly hasMarks?: () => boolean;
+  /** True if the source can send marks. Default: false. */
+  readonly hasMarks?: boolean;
   /** Opens a temporary file for a long, incomplete stream. By default, streams stay in memory. */
   readonly openScratch?: StagingParts["openScratch"];
   /** The listen address. If undefined, the channel only sends. */
@@ -277,12 +277,13 @@ export class EntropyChannel {
   }
 
   /**
-   * Asks a peer in each cycle whether it reads marks, because it may have been rolled back. The
-   * receiver of commands may be another engine, which would try to run the question.
+   * Asks a peer in each cycle whether it reads marks, which decides whether commands get any. The
+   * question also tells a node that a snapshot begins. The receiver of commands may be another
+   * engine, which would try to run the question.
    */
   async #takesMarks(peer: HostPort): Promise<boolean> {
     const { hasMarks, isForNodes } = this.#parts;
-    if (!hasMarks?.() || !(isForNodes?.() || this.#answering.has(peer))) return false;
+    if (!hasMarks || !(isForNodes?.() || this.#answering.has(peer))) return false;
     try {
       const answer = await sendOneStream(peer, streamOf([FLUSH_QUESTION_HEAD]), this.#parts);
       if (answer === undefined) this.#answering.delete(peer);

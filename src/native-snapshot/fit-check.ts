@@ -8,10 +8,10 @@
  *   database, key, bytes in a standalone or strict database, bytes in a ring, and
  *   the ring format that the key needs, minus 1
  *
- * A key may be listed several times, and its sizes then add up. Older nodes refuse the stream.
+ * A key may be listed several times, and its sizes then add up.
  *
- * The last array has one item, which release 0.7.0 neither sends nor reads. Its words are MEASURES, the
- * spread of the data (store/capacity.ts) outside and inside a ring, and the size of the longest write.
+ * The last array has one item. Its words are MEASURES, the spread of the data (store/capacity.ts)
+ * outside and inside a ring, and the size of the longest write.
  */
 
 import { latin1 } from "../base/latin1.ts";

@@ -6,8 +6,8 @@
  * - a FLOOR for each flushed database, and then
  * - a WRITE without a value for each key that the snapshot writes again, and that is not counted.
  *
- * An older node, or an application's sink, reads it as an empty size list (fit-check.ts), and sends
- * no counts. The answer therefore also shows whether the receiver can read marks.
+ * An application's sink takes it for an empty size list (fit-check.ts), and sends no counts. The
+ * answer therefore also shows whether the receiver checks marks.
  */
 
 import { fromLatin1, latin1 } from "../base/latin1.ts";
@@ -24,7 +24,7 @@ import { checkRecord } from "./snapshot-body.ts";
 export const FLUSH_QUESTION_HEAD: Uint8Array = fromLatin1(`${latin1(SIZE_LIST_HEAD)}flushes\r\n`);
 /** The byte before each frame, without which a frame could look like an annotation. */
 const FRAME_PREFIX = "=".charCodeAt(0);
-/** The same for a database above 15. Release 0.8.0 skips it, instead of counting a lower one again. */
+/** The same for a database above 15. */
 const HIGH_FRAME_PREFIX = ">".charCodeAt(0);
 
 export const prefixOf = (frame: Uint8Array): number =>

@@ -36,8 +36,6 @@ export class LargeValue {
   time = 0;
   /** Undefined if the key has only tombstones, or if no digest was requested. */
   digest: StoredDigest | undefined;
-  /** True for a hash without expiring fields. */
-  isPlainHash = false;
   readonly #parts: LargeValueParts;
   readonly #tombstones: StagedBytes;
   #elements: StagedBytes;
@@ -56,11 +54,6 @@ export class LargeValue {
     return this.#count;
   }
 
-  /** The total size of the elements in all parts, without the frames around them. */
-  get elementBytes(): number {
-    return this.#elements.size - BODY_HEAD.length - this.#count * this.#head!.length;
-  }
-
   /**
    * Reads the value. If the key no longer holds a collection, resolves to the result of `otherwise`,
    * which runs at that moment. Rejects with OutOfMemory or EntropyError ENTROPY_STAGING.
@@ -76,7 +69,6 @@ export class LargeValue {
       try {
         this.time = store.expiredUpTo;
         this.#head = frozen.head;
-        this.isPlainHash = frozen.isPlainHash;
         digester = withDigests ? KeyDigester.begin(store, database, key) : undefined;
         const mayYield = frozen.isHeld ? turnMs : Number.POSITIVE_INFINITY;
         if (await this.#stage(frozen, digester, mayYield)) break;

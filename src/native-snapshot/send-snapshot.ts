@@ -102,8 +102,8 @@ export const sendOneStream = (
 ): Promise<TakenStream | undefined> => send(to, stream, parts, true);
 
 /**
- * Returns true if a receiver has refused a question as such. An older node does not support questions,
- * and another node may refuse a stream this long.
+ * Returns true if a receiver has refused a question as such. An application's sink may not
+ * support questions, and a node may refuse a stream this long.
  */
 export const isUnsupportedQuestion = (error: unknown): boolean =>
   error instanceof RingletError &&

@@ -13,7 +13,7 @@ export interface StreamBytes {
 
 /** The options that the receiver of a snapshot has requested. */
 export interface SnapshotRequest {
-  /** True if the receiver reads marks (marks.ts). */
+  /** True if a stream of commands should have marks (marks.ts). Records always have them. */
   readonly withMarks?: boolean;
   /** True if a member sends what it has, without catching up. The streams are marked as incomplete. */
   readonly isSalvage?: boolean;
@@ -53,7 +53,7 @@ export interface TakenStream {
   readonly refused: number;
   /** Number of records skipped because they belong to other members. */
   readonly elsewhere: number;
-  /** Further results, which only an import asks for. Older receivers report none. */
+  /** Further results, which only an import asks for. An application's sink reports none. */
   readonly counts?: ImportCounts | undefined;
 }
 

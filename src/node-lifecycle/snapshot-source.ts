@@ -7,7 +7,7 @@ import { EntropyError } from "../native-snapshot/entropy-error.ts";
 import type { StreamSource } from "../native-snapshot/snapshot.ts";
 import type { Staging } from "../native-snapshot/staged-bytes.ts";
 import type { TableGroupsParts } from "../native-snapshot/table-groups.ts";
-import { maySendMarks, TableSource } from "../native-snapshot/table-source.ts";
+import { TableSource } from "../native-snapshot/table-source.ts";
 import { fetchAcknowledgedWrites } from "../ring/anti-entropy/acknowledged-writes.ts";
 import { keyListOf } from "../ring/commands/claims/key-lists.ts";
 import { parseLevel } from "../ring/quorum/levels.ts";
@@ -57,12 +57,6 @@ function sourcesOf(node: RingletNode, staging: Staging, parts: SourceParts): Str
     tables.push({ store: strict.store, isShard: strict.shards !== undefined });
   const Source = settings.get("entropyFormat") === "records" ? TableSource : TableCommands;
   return tables.map((table) => new Source({ ...table, runtime, staging }));
-}
-
-/** Returns true if a table of the node has switched to a format with marks. */
-export function hasMarks({ store }: RingletNode, parts: SourceParts): boolean {
-  const tables = [hasOwnDatabases(parts) ? store : undefined, parts.strict?.()?.store];
-  return tables.some((table) => table !== undefined && maySendMarks(table));
 }
 
 const hasOwnDatabases = ({ strict }: SourceParts): boolean =>

@@ -36,7 +36,7 @@ import { countFlushed, type FlushQuery } from "../store/flushed-keys.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import type { RingletNode } from "./node.ts";
 import { ALL_DATABASES, type EntropyParts, inMemcached } from "./snapshot-parts.ts";
-import { hasMarks, sourceOf } from "./snapshot-source.ts";
+import { sourceOf } from "./snapshot-source.ts";
 import { verifyingPartsOf } from "./snapshot-verification.ts";
 
 /**
@@ -67,7 +67,7 @@ export const entropyChannel =
       source,
       sink,
       isForNodes: () => isOwnTable && settings.get("entropyFormat") === "records",
-      hasMarks: () => parts.source === undefined && hasMarks(node, parts),
+      hasMarks: parts.source === undefined,
     });
   };
 

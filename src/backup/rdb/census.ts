@@ -122,7 +122,7 @@ async function readActivity(node: NodeConnection): Promise<Omit<Census, "databas
   };
 }
 
-/** Serves local databases, restricted users and release 0.8.0. INFO covers only one member. */
+/** Serves local databases and restricted users. INFO covers only one member. */
 async function activityInInfo(node: NodeConnection, members: readonly ActivityReport[string][]) {
   const sections = await Promise.all(
     ["stats", "persistence", "ring"].map((name) => node.info(name)),

@@ -19,7 +19,7 @@ export const DIGEST_FIELD = {
 } as const;
 export const DIGEST_FORMAT = "1";
 
-/** Matches the errors of older releases, of clusters before their format switch, and of ACL rules. */
+/** Matches the errors of other servers, of clusters before their format switch, and of ACL rules. */
 export const NO_DIGESTS = /^(ERR (unknown command|.*(ring format|log version))|NOPERM )/;
 
 export const SEAL_BYTES = 8;

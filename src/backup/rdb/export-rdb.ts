@@ -40,11 +40,10 @@ const SCAN_COUNT = 2000;
 /** The interval at which an export with `stopsAtChange` asks the node for changes. */
 const CHANGE_CHECK_MS = 200;
 /**
- * Matches the errors of a backend before Redis 7, of a ring of an earlier release, of a runtime without Lua, and of a
- * ticket that may only read keys.
+ * Matches the errors of a backend before Redis 7, of a runtime without Lua, and of a ticket that
+ * may only read keys.
  */
-const NO_FUNCTIONS =
-  /^NOPERM |^ERR (unknown command|a ring runs no functions|this node runs no scripts)/;
+const NO_FUNCTIONS = /^NOPERM |^ERR (unknown command|this node runs no scripts)/;
 /** The last RDB version that both Redis and Valkey load. */
 const LAST_SHARED_VERSION = 11;
 

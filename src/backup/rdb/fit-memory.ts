@@ -393,7 +393,7 @@ async function memoryOf(node: NodeConnection): Promise<NodeMemory> {
     maxMemoryBytes: number("maxmemory"),
     ceilingBytes: hasBackend ? 0 : number("kernel_memory_ceiling_bytes"),
     pages:
-      // A Durable Object shares its memory, and older releases do not report their capacity.
+      // A Durable Object shares its memory, and other servers do not report their capacity.
       id !== undefined || !info.has("kernel_memory_capacity_bytes")
         ? undefined
         : {

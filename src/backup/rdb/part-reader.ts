@@ -47,7 +47,7 @@ export interface PartOfKey {
 const ATTEMPTS = 5;
 /** The most values that are frozen at once. Two exports stay within the limit of a node. */
 const MAX_OPEN_KEYS = 8;
-/** Matches the errors of older releases, of clusters before their format switch, and of ACL rules. */
+/** Matches the errors of other servers, of clusters before their format switch, and of ACL rules. */
 const UNSUPPORTED = /^(ERR|NOPERM) /;
 /** The node cannot hold a copy of the value beside those of other cursors. */
 const NO_BUDGET = /\(in-flight-budget\)/;

@@ -1,5 +1,5 @@
-// Reads a large Bloom filter with BF.SCANDUMP, for an export without DUMPPART: from a Durable Object,
-// release 0.7.0, or a cluster before its format switch. The reply of DUMP could exceed their limits.
+// Reads a large Bloom filter with BF.SCANDUMP, for an export without DUMPPART: from a Durable Object
+// or a cluster before its format switch. The reply of DUMP could exceed their limits.
 
 import { bytesOf, itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import { FILTER_FORMAT } from "../../rdb/bloom/format.ts";

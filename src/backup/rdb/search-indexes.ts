@@ -8,8 +8,8 @@ import { ImportError, replyCode } from "./import-error.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
 /**
- * Matches the errors of a node that cannot have indexes, such as a backend or a cluster with members
- * of an earlier release, and of a client that may not read them.
+ * Matches the errors of a node that cannot have indexes, such as a backend or a cluster before its
+ * format switch, and of a client that may not read them.
  */
 const NO_SEARCH = /^NOPERM |^ERR (unknown command|this node has no search|.*ft\._dump)/i;
 

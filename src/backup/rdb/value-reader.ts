@@ -1,5 +1,5 @@
 // Reads the values and expiry times of keys for an export: many at a time with MEXPORT, and large ones
-// in parts. Backends and older releases have no digests, and need MDUMP, or DUMP and PEXPIRETIME, and BF.SCANDUMP for large filters.
+// in parts. Backends have no digests, and need MDUMP, or DUMP and PEXPIRETIME, and BF.SCANDUMP for large filters.
 
 import { u32At } from "../../base/little-endian.ts";
 import { shownKey } from "../../base/shown-key.ts";

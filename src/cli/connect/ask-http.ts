@@ -5,6 +5,7 @@ import type { RingDescription } from "../../ring/report/view.ts";
 import { CannotAskError } from "../refusals.ts";
 import { ANSWER_TIMEOUT_MS, httpRequest } from "./http-request.ts";
 import type { TlsPaths } from "./node-access.ts";
+import { releaseRefusal } from "./node-release.ts";
 import type { NodeReport } from "./node-report.ts";
 import { readTlsFiles, type TlsFiles } from "./tls-files.ts";
 
@@ -23,9 +24,16 @@ export async function askHttp(
         cause,
       });
     });
+  const checkedInfo = async () => {
+    const response = await get("/info");
+    const info = infoFields(response.status === 200 ? response.body : "{}");
+    const refusal = releaseRefusal(at, info);
+    if (refusal !== undefined) throw refusal;
+    return info;
+  };
   const { status, body } = await get("/ring");
   if (status === 404 && body.includes("member of a ring")) {
-    return { at, info: infoFields((await get("/info")).body), whyNoRing: body.trim() };
+    return { at, info: await checkedInfo(), whyNoRing: body.trim() };
   }
   if (status === 403 && body.startsWith("TLS: ")) {
     throw new CannotAskError(
@@ -50,6 +58,7 @@ export async function askHttp(
       `the program at ${at} is not a Ringlet node: give the address of one with --stats <host:port>, or the URL of a Durable Object with --node`,
     );
   }
+  await checkedInfo();
   const growth = withGrowth ? await get("/growth") : undefined;
   return growth?.status === 200 ? { ...description, growth: JSON.parse(growth.body) } : description;
 }

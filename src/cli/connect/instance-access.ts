@@ -17,7 +17,7 @@ import { tcpTransport } from "../../runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { Transport } from "../../transport/transport.ts";
-import { CannotAskError, LoginRefusedError } from "../refusals.ts";
+import { CannotAskError, LoginRefusedError, OldNodeError } from "../refusals.ts";
 import { addressOf, type InstanceLogin, type NodeAccess } from "./node-access.ts";
 import { readTlsFiles } from "./tls-files.ts";
 
@@ -113,10 +113,10 @@ function explained(cause: RingletError, access: InstanceAccess): CannotAskError 
     const text = `WRONGPASS invalid cluster secret. Check the secret in ${isFile ? value : from}`;
     return new LoginRefusedError(at, new RingletError("WRONGPASS", text));
   }
+  // Only an instance of an older release accepts no operators on its peer port.
+  if (code === "NOT_ADMITTED") return new OldNodeError(at, "an older release of Ringlet");
   let text = message;
-  if (code === "NOT_ADMITTED") {
-    text = `the instance at ${at} runs an older release, which accepts no operators on its peer port. Start one instance of this release, and give its address: it forwards to the older owners`;
-  } else if (code === "LINK_DOWN") {
+  if (code === "LINK_DOWN") {
     text = `no instance answers at ${at}. ${message} Give the peer address of an instance (its dynListen), with --cacert, --cert and --key if the instances use TLS. For a client port, use --node`;
   } else if (code.startsWith("DIAL_")) {
     text = `no instance answers at ${at}: ${message}. Give the peer address of a running instance (its dynListen)`;

@@ -15,6 +15,7 @@ import { SharedBuffers, TcpStream, timeoutError } from "../../runtime/node/net/t
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import { CannotAskError, CannotManageError, LoginRefusedError } from "../refusals.ts";
 import { addressOf, type NodeAccess } from "./node-access.ts";
+import { infoFieldsOf, releaseRefusal } from "./node-release.ts";
 import { readTlsFiles, type TlsFiles } from "./tls-files.ts";
 
 /** The timeout for connecting, and for the reply to the first command, in ms. */
@@ -83,9 +84,9 @@ export class NodeSession {
   }
 
   /**
-   * Connects, and authenticates unless `logsIn` is false. Rejects with CannotAskError or its
-   * subclass LoginRefusedError. With `isStatusQuery`, a node answers even while it waits for its
-   * bucket, but only the commands of a StatusQuery.
+   * Connects, and unless `logsIn` is false, authenticates and checks the node's release. Rejects
+   * with CannotAskError or its subclasses LoginRefusedError and OldNodeError. With `isStatusQuery`,
+   * a node answers even while it waits for its bucket, but only the commands of a StatusQuery.
    */
   static async open(
     access: NodeAccess,
@@ -101,6 +102,7 @@ export class NodeSession {
     const session = new NodeSession(codec, stream, at);
     try {
       await session.#greet(access, logsIn, isStatusQuery);
+      if (logsIn) await session.#checkRelease();
       return session;
     } catch (error) {
       stream.destroy();
@@ -111,7 +113,7 @@ export class NodeSession {
   /** Like open(), for a connection that uses the keys of all members. */
   static async openForKeys(access: NodeAccess, codec: Codec): Promise<NodeSession> {
     const session = await NodeSession.open(access, codec);
-    // Releases without --cluster-redirects reply with an error, and forward commands anyway.
+    // Redis and Valkey reply with an error, which is ignored.
     if (access.web === undefined) await session.ask(["RINGLET", "FORWARD"]);
     return session;
   }
@@ -158,6 +160,16 @@ export class NodeSession {
     const message =
       advice === "" ? reply.message : `${reply.message.replace(/\.$/, "")}. ${advice}`;
     throw new LoginRefusedError(this.at, new RingletError(reply.code, message));
+  }
+
+  async #checkRelease(): Promise<void> {
+    const info = async (...sections: string[]) =>
+      infoFieldsOf(replyText(await this.ask(["INFO", ...sections])));
+    const refusal = releaseRefusal(this.at, await info("server"));
+    if (refusal === undefined) return;
+    // A standalone node in proxy mode passes INFO server to its backend, which may be of any release.
+    const own = await info("backend", "ring");
+    if (own.get("backend_enabled") !== "1" || own.get("ring_enabled") === "1") throw refusal;
   }
 
   /**

@@ -5,11 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { hasCode, RingletError } from "../../base/errors.ts";
 import { Verification } from "../../digest/verification.ts";
 import { checkDigests } from "../../native-snapshot/check/check-digests.ts";
-import {
-  NOTHING_TAKEN,
-  type StreamBytes,
-  type StreamSink,
-} from "../../native-snapshot/snapshot.ts";
+import { NOTHING_TAKEN, type StreamSink } from "../../native-snapshot/snapshot.ts";
 import type { Parts } from "./channel-parts.ts";
 import { ExportedContents } from "./exported-contents.ts";
 import { SnapshotReader, SnapshotWriter, type StreamPlace } from "./file.ts";
@@ -22,7 +18,6 @@ export class CheckedWriter {
   readonly #parts: Parts;
   readonly #path: string;
   readonly #writer: SnapshotWriter;
-  #ownStreams = 0;
   #checks: Promise<void> = Promise.resolve();
   /** The first error of a check. It is thrown by the next call. */
   #failure: unknown;
@@ -41,13 +36,7 @@ export class CheckedWriter {
 
   /** The number of streams that nodes have sent. */
   get streams(): number {
-    return this.#writer.streams - this.#ownStreams;
-  }
-
-  /** Appends a stream without records that no node has sent. */
-  async addOwn(stream: StreamBytes): Promise<void> {
-    this.#ownStreams++;
-    await this.#writer.append(stream);
+    return this.#writer.streams;
   }
 
   /** Appends a stream. The previous call must have finished. */

@@ -11,8 +11,8 @@ import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import type { Parts } from "./channel-parts.ts";
 
 /**
- * Sends a stream that changes nothing to each channel, and resolves to the answers. An older node has
- * none. Rejects with EntropyError, also if a node says that the snapshot does not fit.
+ * Sends a stream that changes nothing to each channel, and resolves to the answers. An
+ * application's sink has none. Rejects with EntropyError, also if a node says that the snapshot does not fit.
  */
 export async function askChannels(
   channels: readonly HostPort[],

@@ -67,9 +67,9 @@ export class ImportVerification {
 
   /**
    * Returns the end of the summary. `isShare` is true if the receiver has only some of the keys, and
-   * `hasOlder` if a receiver cannot verify. Throws RingletError if keys are not accounted for.
+   * `cannotVerify` if a receiver reads no keys back. Throws RingletError if keys are not accounted for.
    */
-  note(counts: ImportCounts = {}, { isShare = false, hasOlder = false }): string {
+  note(counts: ImportCounts = {}, { isShare = false, cannotVerify = false }): string {
     const result = new Verification();
     const added = [...this.#added.values()].filter((counts) => counts !== undefined);
     const digests = added.reduce((sum, { listed }) => sum + listed, this.#survey.digests);
@@ -78,7 +78,7 @@ export class ImportVerification {
     for (const { unlisted } of added) result.skip("no digest", unlisted);
     const hasUnread = added.length > 0 && added.length < this.#added.size;
     const unanswered = isShare ? 0 : digests - keysIn(counts);
-    if (unanswered > 0 && !hasOlder) {
+    if (unanswered > 0 && !cannotVerify) {
       throw new RingletError(
         "VERIFICATION_FAILED",
         `no member has read back ${unanswered} of the file's ${digests} keys, so they may be missing. Import the file again`,

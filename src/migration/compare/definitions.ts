@@ -16,7 +16,7 @@ class Refusal extends Error {}
 
 /** Stands for the definition of an index on a server that reports only its name. */
 const UNKNOWN = "?";
-const NO_FUNCTIONS = /^ERR (a ring runs no functions|this node runs no scripts)/;
+const NO_FUNCTIONS = /^ERR this node runs no scripts/;
 const NO_SEARCH = /^ERR (unknown command|this node has no search|.*ft\._(dump|list))/i;
 const ADVICE = "Allow the command, or add --keys-only";
 

@@ -44,8 +44,6 @@ export function needsParts(store: EmbeddedStore, database: number, key: Uint8Arr
 export class FrozenParts {
   /** A frame without elements, with which each part starts. */
   readonly head: Uint8Array;
-  /** True for a hash without expiring fields. */
-  readonly isPlainHash: boolean;
   /** True if parts() has ended early, because the kernel needed the memory of the old elements. */
   isLost = false;
   readonly #store: EmbeddedStore;
@@ -68,7 +66,6 @@ export class FrozenParts {
     const bytes = entry === 0 ? 0 : table.objectBytes(entry);
     const elements = open();
     this.head = head;
-    this.isPlainHash = elements.kind === KIND.hash && !table.hasExpiringFields(entry);
     this.#store = store;
     this.#asState = asState;
     this.#size = elements.size;

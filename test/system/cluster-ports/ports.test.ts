@@ -72,9 +72,7 @@ it("a ring member redirects other slots although it stores their keys, also with
   await ask(client, "RESET");
   expect(await ask(client, "GET", LOW)).toBe(moved(plain));
 
-  // Exports by release 0.3.0 and by restricted users need all keys too.
-  await ask(client, "RINGLET MEMBERS OWNERS");
-  expect(await client.dbsize()).toBe(KEYS.length);
+  // Exports by restricted users need all keys too.
   expect(await ask(client, "ACL SETUSER reader on >secret ~* +@read")).toBe("OK");
   for (const line of ["RESET", "AUTH reader secret", "RINGLET FORWARD"]) await ask(client, line);
   expect(await client.dbsize()).toBe(KEYS.length);

@@ -2,7 +2,6 @@
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
-import { withoutMarks } from "../../../src/native-snapshot/old-senders/unmarked-stream.ts";
 import { nextStamp } from "../../../src/ring/stamps/stamp-limit.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
@@ -22,6 +21,7 @@ import {
   startNode,
   startRing,
 } from "./import-rig.ts";
+import { withoutMarks } from "./unmarked-stream.ts";
 
 const CUSTOMERS = range(40).map((i) => `customer${i}`);
 const fill = (node: Node) => Promise.all(CUSTOMERS.map((key) => ask(node, "SET", key, 1)));

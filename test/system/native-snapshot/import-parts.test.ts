@@ -2,7 +2,6 @@
 
 import { expect, it, vi } from "vitest";
 import { EntropyError } from "../../../src/native-snapshot/entropy-error.ts";
-import { withoutMarks } from "../../../src/native-snapshot/old-senders/unmarked-stream.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { unfriendlyText } from "../../unfriendly-data.ts";
 import { places } from "../helpers/cluster-harness.ts";
@@ -19,6 +18,7 @@ import {
   startNode,
   startRing,
 } from "./import-rig.ts";
+import { withoutMarks } from "./unmarked-stream.ts";
 
 /** About 2.5 MB, which is more than one entry of a strict log. */
 const ITEMS = range(250).map((i) => unfriendlyText(i, 10_000));
@@ -34,7 +34,7 @@ async function fill(node: Node): Promise<Node> {
 
 const contents = (node: Node) => contentsOf(connect(node.address.port));
 
-it("divides the collections of a ring, and of a file for release 0.7.0, for a strict log", async () => {
+it("divides the collections of a ring, and of a file of release 0.7.0, for a strict log", async () => {
   const ring = await fill((await startRing(places(2))).node(0));
   const source = await fill(await startNode());
   const whole = await readFile(await exported(source), async (stream) =>

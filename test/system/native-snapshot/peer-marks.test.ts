@@ -60,7 +60,7 @@ it("a stream that fails its verification does not keep a peer from the other str
   expect(sizesOf(target)).toEqual([1, 1]);
 });
 
-it("a peer that does not answer the question, as release 0.7.0, gets no marks", async () => {
+it("an application's sink, which does not answer the question, gets records with marks", async () => {
   const versions: number[] = [];
   const receiver = await receiveSnapshots(
     { apply: async (snapshot) => void versions.push((await snapshot.bytes())[7]!) },
@@ -68,10 +68,10 @@ it("a peer that does not answer the question, as release 0.7.0, gets no marks", 
   );
   onTestFinished(() => receiver.close());
   await startSender(`${HOST}:${receiver.address.port}`);
-  expect(new Set(versions)).toEqual(new Set([1]));
+  expect(new Set(versions)).toEqual(new Set([4]));
 });
 
-it("an import into such a receiver sends no marks, and is reported as not verified", async () => {
+it("an import into such a receiver is reported as not verified", async () => {
   const versions: number[] = [];
   const receiver = await receiveSnapshots(
     { apply: async (snapshot) => void versions.push((await snapshot.bytes())[7]!) },
@@ -83,5 +83,5 @@ it("an import into such a receiver sends no marks, and is reported as not verifi
   const to = `${HOST}:${receiver.address.port}`;
   const line = await runSnapshot("import", await exported(source), "--to", to, ...PLAIN);
   expect(line).toContain("not verified: the target");
-  expect(versions).toEqual([1]);
+  expect(versions).toEqual([4]);
 });

@@ -10,7 +10,6 @@ import { writeOf } from "../../../src/native-snapshot/collection-slices.ts";
 import { CommandRunner } from "../../../src/native-snapshot/commands/command-runner.ts";
 import { words } from "../../../src/native-snapshot/commands/command-words.ts";
 import { RecordTranslator } from "../../../src/native-snapshot/commands/record-commands.ts";
-import { withoutMarks } from "../../../src/native-snapshot/old-senders/unmarked-stream.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { Database } from "../../../src/store/database.ts";
 import { splitFrames } from "../../../src/store/replication/state-frames.ts";
@@ -34,6 +33,7 @@ import {
   startNode,
   startRing,
 } from "./import-rig.ts";
+import { withoutMarks } from "./unmarked-stream.ts";
 
 const LONG = range(1200).map((i) => `${i}`.padEnd(1000, "."));
 const run = async (node: Node, ...lines: string[]) => {

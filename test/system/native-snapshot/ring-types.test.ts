@@ -200,3 +200,29 @@ it("a ring that has not switched takes hashes of any size, unless their fields e
     expect(await copy.pexpiretime(key)).toBe(await client.client.pexpiretime(key));
   }
 });
+
+it.each([{}, { strict: "all" }])(
+  "a cluster with %j exports a verified file before its format switch",
+  async (options) => {
+    const quorum = { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const;
+    const given = { ...CHANNEL, ...quorum, ...options, formatUpgrade: "postpone" } as const;
+    const members = await startNodes(2, given);
+    onTestFinished(async () => void (await Promise.all(members.map((member) => member.close()))));
+    await Promise.all(members.map((member) => member.ready()));
+    const source = clientOf(members[0]!);
+    const fields = Array.from({ length: 1000 }, (_, i) => [`f${i}`, "v".repeat(700)]).flat();
+    await source.client.hset("large", ...fields);
+    await runLines(source, "HSET small a 1 b 2", "HDEL small b", "PEXPIREAT small 9000000000000");
+    await runLines(source, "SET string v", "INCR counter", "HSET gone a 1", "DEL gone");
+    const path = join(temporaryFolder(), "postponed.snapshot");
+    const node = ["--node", `${HOST}:${members[0]!.address.port}`];
+    expect(await runSnapshot("export", path, ...node, ...PLAIN)).toContain("verified 4 keys");
+
+    const target = await createNode({ listen: `${HOST}:0`, ...CHANNEL });
+    onTestFinished(() => target.close());
+    expect(await importTo(target, path)).toContain("verified 4 keys");
+    expect(await clientOf(target).client.hgetall("small")).toEqual({ a: "1" });
+    await source.client.del("string");
+    await expect(importTo(members[1]!, path)).resolves.toContain("imported");
+  },
+);

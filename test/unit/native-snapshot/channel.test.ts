@@ -56,7 +56,7 @@ describe("a snapshot that is sent", () => {
     expect(lengths.slice(0, -1).every((length) => length === 16_384)).toBe(true);
     const plain = joined(chunks);
     expect(plain.length).toBe(Buffer.from(stream).readUInt32BE(20));
-    expect(Buffer.from(plain.subarray(0, 8)).toString("latin1")).toBe("RINGLET\u0001");
+    expect(Buffer.from(plain.subarray(0, 8)).toString("latin1")).toBe("RINGLET\u0004");
   });
 
   it("reproduces the store however it is split, and changes nothing when sent again", async () => {

@@ -1,19 +1,13 @@
 // Tests that a snapshot has a state that each key really had, while the key changes between all steps.
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
-import { LOG_VERSION } from "../../../src/base/log-version.ts";
-import { RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { digestNow } from "../../../src/digest/stored-digest.ts";
 import { Verification } from "../../../src/digest/verification.ts";
 import { checkDigests } from "../../../src/native-snapshot/check/check-digests.ts";
 import { readCommands } from "../../../src/native-snapshot/commands/read-commands.ts";
 import { TableCommands } from "../../../src/native-snapshot/commands/table-commands.ts";
 import { applyRecord } from "../../../src/native-snapshot/merge-states.ts";
-import {
-  type SnapshotRequest,
-  type StreamBytes,
-  streamOf,
-} from "../../../src/native-snapshot/snapshot.ts";
+import { type StreamBytes, streamOf } from "../../../src/native-snapshot/snapshot.ts";
 import { readFrames } from "../../../src/native-snapshot/snapshot-body.ts";
 import { TableSource } from "../../../src/native-snapshot/table-source.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
@@ -115,20 +109,17 @@ describe.each([
       states.add(digestOf(source));
     };
     range(3).forEach(write);
-    const send = async (Source: typeof TableSource | typeof TableCommands, withMarks: boolean) => {
+    const send = async (Source: typeof TableSource | typeof TableCommands) => {
       // The later turns pass the empty databases.
       const end = turns + 4;
       const parts = sourceParts(source.store, () => turns < end && write());
-      return streamOf([await sentBytes(new Source(parts), { withMarks })]);
+      return streamOf([await sentBytes(new Source(parts), { withMarks: true })]);
     };
-    const marked = await send(TableSource, true);
-    const unmarked = await send(TableSource, false);
-    const commands = await send(TableCommands, true);
+    const marked = await send(TableSource);
+    const commands = await send(TableCommands);
     expect(states.size).toBeGreaterThan(10);
-    for (const stream of [marked, unmarked]) {
-      for (const intoRing of isRing ? [true] : [true, false])
-        expect(states).toContain(digestOf(await applyRecords(stream, intoRing)));
-    }
+    for (const intoRing of isRing ? [true] : [true, false])
+      expect(states).toContain(digestOf(await applyRecords(marked, intoRing)));
     expect(states).toContain(digestOf(await runCommands(commands)));
     for (const stream of [marked, commands]) expect(await noteOf(stream)).toBe("; verified 1 key");
   });
@@ -217,20 +208,18 @@ it("waits while a ring applies a change to a key in slices", async () => {
   expect((await applyRecords(streamOf([bytes]), true)).run("smembers", "k")).toEqual(["c"]);
 });
 
-it("sends records with marks only on request, and only after the format switch", async () => {
+it("always sends records with marks, also before the format switch", async () => {
   const [ring, strict] = [new Harness({ types: false }), newStore(false)];
-  const versions = (request: SnapshotRequest) =>
+  const versions = () =>
     Promise.all(
       [ring, strict].map(async ({ store }) =>
-        (await sentBytes(new TableSource(sourceParts(store)), request)).at(7),
+        (await sentBytes(new TableSource(sourceParts(store)))).at(7),
       ),
     );
+  strict.store.logVersion = 1;
+  expect(await versions()).toEqual([4, 4]);
   ring.store.useRingFormat();
-  expect(await versions({})).toEqual([3, 1]);
-  expect(await versions({ withMarks: true })).toEqual([5, 4]);
-  vi.spyOn(ring.store, "ringFormat", "get").mockReturnValue(RING_FORMAT.bloomFilters);
-  strict.store.logVersion = LOG_VERSION.bloomFilters;
-  expect(await versions({ withMarks: true })).toEqual([3, 1]);
+  expect(await versions()).toEqual([5, 4]);
 });
 
 it("a stream of records stays within its size, including the digests", async () => {

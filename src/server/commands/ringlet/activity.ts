@@ -12,8 +12,8 @@ export interface Writers {
   readonly writes: number;
   /** The number of clients in a blocking command. */
   readonly blocked: number;
-  /** Differs after a write from any source, an expiry or an eviction. Release 0.8.0 has none. */
-  readonly changes?: string;
+  /** Differs after a write from any source, an expiry or an eviction. */
+  readonly changes: string;
   /** The numbers of keys in a member's ring databases, and of those with an expiry. */
   readonly stored?: { readonly rack: string; readonly keys: number; readonly expires: number };
 }

@@ -1,30 +1,27 @@
-// Converts a stream of a current file for an import into release 0.7.0.
+// Converts a stream of a current file to the form that the files of release 0.7.0 have.
 
-import { ELEMENT_BYTES } from "../../base/layouts/collections.ts";
-import { FILTER } from "../../base/layouts/filters.ts";
-import { setU32 } from "../../base/little-endian.ts";
-import { sameBytes } from "../../base/same-bytes.ts";
-import { concat, joined } from "../../codec/concat.ts";
-import { decodeWrite } from "../../link/frame.ts";
-import { continuesValue } from "../marks.ts";
-import { beginningOf, measured, type StreamBytes } from "../snapshot.ts";
+import { ELEMENT_BYTES } from "../../../src/base/layouts/collections.ts";
+import { FILTER } from "../../../src/base/layouts/filters.ts";
+import { setU32 } from "../../../src/base/little-endian.ts";
+import { concat, joined } from "../../../src/codec/concat.ts";
+import { decodeWrite } from "../../../src/link/frame.ts";
+import { continuesValue } from "../../../src/native-snapshot/marks.ts";
+import { beginningOf, measured, type StreamBytes } from "../../../src/native-snapshot/snapshot.ts";
 import {
   BODY_HEAD,
-  HIGH_DATABASES_HEAD,
   hasMarks,
   hasMergeStates,
   MERGE_STATES_HEAD,
   readFrames,
-} from "../snapshot-body.ts";
+} from "../../../src/native-snapshot/snapshot-body.ts";
 
 /**
- * Returns a stream that release 0.7.0 can read: records without marks, and each plain collection
- * except a Bloom filter in one frame. The marks of commands are annotations, which it skips.
+ * Returns the records without marks, and each plain collection
+ * except a Bloom filter in one frame. A stream of commands is unchanged.
  */
 export async function withoutMarks(stream: StreamBytes): Promise<StreamBytes> {
   const beginning = await beginningOf(stream);
-  // That release must refuse higher databases, which it cannot tell from lower ones.
-  if (!hasMarks(beginning) || sameBytes(beginning, HIGH_DATABASES_HEAD)) return stream;
+  if (!hasMarks(beginning)) return stream;
   const head = (await hasMergeStates(stream)) ? MERGE_STATES_HEAD : BODY_HEAD;
   return measured(async function* () {
     yield head.slice();
