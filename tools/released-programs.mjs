@@ -1,12 +1,13 @@
-// Writes TypeScript programs that use everything that a built release declares, for
+// Writes TypeScript programs that use everything that the manual of a built release names, for
 // test/long/released-types.test.ts. Usage: node tools/released-programs.mjs <release> <output>
 //
 // Each entry point gets <output>/<export condition>/<name>.mts, or .cts for require(). The program
-// imports every export, reads every member, builds every options object and calls every signature.
+// imports every documented value and every exported type, reads every documented member, sets every
+// documented option and calls every signature.
 // It spells out the types of the release. A type that an application cannot name becomes `any`.
 // The program also uses the unexported types that the exports lead to, such as the parameter of a
 // callback, and passes the words of results to the options that accept them.
-import { mkdirSync, realpathSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { typedEntryPoints } from "./typed-entry-points.mjs";
@@ -26,13 +27,23 @@ const INPUT = /(Options|Settings|Argument)$/;
 /** How many unexported types a program follows in a row. */
 const MAX_UNEXPORTED_DEPTH = 2;
 /**
- * The members that lead to the inner parts of a node, mostly hooks of the simulator. A program uses
- * these members, but not the types behind them.
+ * The members that lead to the inner parts of a node. A program uses these members, but not the
+ * types behind them.
  */
 const INTERNALS = new Set("served services scripts kept ring strict run".split(" "));
+/** The release's entry points and types that no documented name needs, and that are now internal. */
+const WITHDRAWN = new Set(["ringlet/sim", "AesProvider", "CodecOptions", "SettingValues"]);
+const CODE = /```[\s\S]*?```|`[^`\n]+`/g;
 
 const [release, output] = process.argv.slice(2).map((path) => realpathSync(path));
-const entries = typedEntryPoints(release);
+/** The words in the code blocks and code spans of the release's manual. */
+const documented = new Set(
+  ["README.md", ...readdirSync(join(release, "docs"), { recursive: true }).map((n) => `docs/${n}`)]
+    .filter((path) => path.endsWith(".md"))
+    .flatMap((path) => readFileSync(join(release, path), "utf8").match(CODE) ?? [])
+    .flatMap((code) => code.match(/\w+/g) ?? []),
+);
+const entries = typedEntryPoints(release).filter(({ specifier }) => !WITHDRAWN.has(specifier));
 const program = ts.createProgram(
   entries.map(({ file }) => file),
   { strict: true, module: ts.ModuleKind.NodeNext, target: ts.ScriptTarget.ESNext, types: [] },
@@ -55,7 +66,12 @@ function programFor(specifier, file) {
       name: alias.name === "default" ? "Default" : alias.name,
       symbol: alias.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias,
       isTypeOnly: alias.declarations.some(ts.isTypeOnlyImportOrExportDeclaration),
-    }));
+    }))
+    .filter(({ name, symbol, isTypeOnly }) =>
+      symbol.flags & SymbolFlags.Value && !isTypeOnly
+        ? name === "Default" || documented.has(name)
+        : !WITHDRAWN.has(name),
+    );
   const own = exported.filter(({ symbol }) => isOwn(symbol));
   const types = own.filter(({ symbol }) => symbol.flags & SymbolFlags.Type);
   const values = own.filter(
@@ -157,9 +173,8 @@ function partsOf(reference, type, isInput) {
   }
   return checker
     .getPropertiesOfType(type)
-    .filter(
-      (member) => isPublic(member) && member.name !== "prototype" && !INTERNALS.has(member.name),
-    )
+    .filter((member) => isPublic(member) && isDocumented(member))
+    .filter(({ name }) => name !== "prototype" && !INTERNALS.has(name))
     .map((each) => ({
       reference: `${reference}["${each.name}"]`,
       type: checker.getTypeOfSymbol(each),
@@ -175,7 +190,7 @@ function isPlainObject(type) {
   return !isGeneric && !isCallable && type.symbol.declarations.every(isInModule);
 }
 
-/** Passes the words of a result, such as the kinds of faults, to each input with the same words. */
+/** Passes the words of a result, such as a consistency level, to each input with the same words. */
 function roundTrips(words) {
   const textOf = ({ types }) =>
     types
@@ -213,14 +228,14 @@ function usesOfType(reference, type, isInput, spell) {
   const members = checker.getPropertiesOfType(type).filter(isPublic);
   const typeOf = (member) => checker.getTypeOfSymbol(member);
   if (!isInput) {
-    const uses = members.flatMap((each) =>
-      usesOfValue(`${value}.${each.name}`, typeOf(each), spell),
-    );
+    const uses = members
+      .filter(isDocumented)
+      .flatMap((each) => usesOfValue(`${value}.${each.name}`, typeOf(each), spell));
     return [`${value};`, ...uses];
   }
   const required = members.filter(({ flags }) => !(flags & SymbolFlags.Optional));
   // Each option gets its own object, because one error in an object hides the others.
-  const optional = members.filter((each) => !required.includes(each));
+  const optional = members.filter((each) => !required.includes(each) && isDocumented(each));
   return [required, ...optional.map((each) => [...required, each])].map((some) => {
     const fields = some.map((each) => `${each.name}: given<${spell(typeOf(each))}>()`);
     return `({ ${fields.join(", ")} }) satisfies ${reference};`;
@@ -274,6 +289,10 @@ function isInModule(declaration) {
     ts.findAncestor(declaration, ts.isGlobalScopeAugmentation) === undefined &&
     ts.isExternalModule(declaration.getSourceFile())
   );
+}
+
+function isDocumented({ name }) {
+  return documented.has(name);
 }
 
 function isPublic(member) {

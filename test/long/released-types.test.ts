@@ -1,5 +1,5 @@
 // Compiles programs for the previous release against the current types: one that is generated from
-// the declarations of each entry point, and the release's own program about inferred replies.
+// the documented names of each entry point, and the release's own program about inferred replies.
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -76,11 +76,11 @@ it("detects a removed export, a removed option, a narrower option and a changed 
 it("detects a removed method of an unexported class, and an option that refuses a result", () => {
   editTypes((text) =>
     text
-      .replaceAll("forget(id: string)", "drop(id: string)")
+      .replaceAll("setWithVersion(", "setVersioned(")
       .replace(/logLevel\?: .*;/, 'logLevel?: "info";'),
   );
-  const errors = errorsOf("node", ["ringlet-sim.mts", "ringlet.mts"]);
-  for (const use of [".forget(", '["logLevel"]']) expect(errors).toContain(use);
+  const errors = errorsOf("node", ["ringlet.mts"]);
+  for (const use of [".setWithVersion(", '["logLevel"]']) expect(errors).toContain(use);
 });
 
 /** Edits the current declarations until the end of the test. */
