@@ -11,7 +11,7 @@ import {
 } from "../base/options/options.ts";
 import { choice, truth } from "../base/options/readers.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
-import { BadOptionError } from "./collection-error.ts";
+import { CollectionError } from "./collection-error.ts";
 
 const signal: OptionReader<AbortSignal> = (value, at) => {
   const { aborted, addEventListener } = Object(value) as Partial<AbortSignal>;
@@ -31,7 +31,7 @@ export const FOLLOW = { ...WAIT, from: anything } as const;
 export const SUBSCRIBE = { ...WAIT, immediate: truth } as const;
 export const EXPECT = { ...WAIT, expect: anything } as const;
 
-/** Parses `given`. Throws BadOptionError if an option is not in `table` or has an invalid value. */
+/** Parses `given`. Throws COLLECTION_BAD_OPTION for an unknown option or an invalid value. */
 export function optionsOf<Table extends OptionTable>(
   table: Table,
   given: unknown,
@@ -41,8 +41,9 @@ export function optionsOf<Table extends OptionTable>(
   try {
     return readOptions(table, given);
   } catch (error) {
-    if (error instanceof SettingError) throw new BadOptionError(error);
-    throw error;
+    if (!(error instanceof SettingError)) throw error;
+    const message = `${error.message}. Nothing was changed.`;
+    throw new CollectionError("COLLECTION_BAD_OPTION", message, { cause: error });
   }
 }
 

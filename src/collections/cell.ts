@@ -98,7 +98,8 @@ export class CellReader<T> extends ValueCollection<T | undefined, T> {
   }
 
   /**
-   * Yields the same states as iterating over the cell. Throws AbortError when `signal` is aborted.
+   * Yields the same states as iterating over the cell. Throws COLLECTION_ABORTED when `signal` is
+   * aborted.
    */
   states(options: WaitOptions = {}): AsyncGenerator<CellState<T>, void> {
     return this.latest(() => ({ value: this.value, version: this.version }), options);

@@ -12,11 +12,11 @@ import type { LogIndex } from "../raft/position.ts";
 import { FOLLOW, optionsOf, READ, SUBSCRIBE, WAIT } from "./call-options.ts";
 import { CallOrder } from "./call-order.ts";
 import {
-  AbortError,
+  abortError,
   ClosedError,
+  collectionError,
   collectionErrorOf,
-  ReadOnlyError,
-  TooLargeError,
+  tooLargeError,
 } from "./collection-error.ts";
 import { type ChangeOrReset, type Followed, follow, versionFrom } from "./following.ts";
 import type { MaybePromise } from "./value-format.ts";
@@ -150,8 +150,8 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
 
   /**
    * Waits until this node has applied every write that was acknowledged on any node before the
-   * call. A local read after that is linearizable. Rejects with OfflineError, ClosedError or
-   * AbortError.
+   * call. A local read after that is linearizable. Rejects with COLLECTION_OFFLINE,
+   * COLLECTION_CLOSED or COLLECTION_ABORTED.
    */
   async catchUp(options: WaitOptions = {}): Promise<void> {
     optionsOf(WAIT, options);
@@ -188,13 +188,13 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
   ): Promise<Done> {
     const { canWrite, hosted, maxEntryBytes } = this.#opened;
     optionsOf(WAIT, options);
-    if (!canWrite) throw new ReadOnlyError({ value: given });
+    if (!canWrite) throw collectionError("COLLECTION_READ_ONLY", { value: given });
     this.#assertUsable(given, options);
     return this.#order.run(prepare(), async (bytes) => {
       this.#assertUsable(given, options);
       if (bytes.length > maxEntryBytes) {
         const size = { bytes: bytes.length, maxBytes: maxEntryBytes };
-        throw new TooLargeError("collection", size, { value: given });
+        throw tooLargeError("collection", size, { value: given });
       }
       return this.#ask(given, "unknown", options, () => hosted.propose(bytes, options));
     });
@@ -202,7 +202,7 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
 
   #assertUsable(given: unknown, { signal }: WaitOptions): void {
     if (this.#isClosed) throw new ClosedError("none", { value: given });
-    if (signal?.aborted) throw new AbortError("none", { value: given, cause: signal.reason });
+    if (signal?.aborted) throw abortError({ value: given, cause: signal.reason });
   }
 
   /**
@@ -283,7 +283,7 @@ export abstract class Collection<M extends CollectionMachine, V> extends Events 
       return await work();
     } catch (error) {
       if (error instanceof GroupError) throw collectionErrorOf(error, this.name, given);
-      if (signal?.aborted) throw new AbortError(outcome, { value: given, cause: signal.reason });
+      if (signal?.aborted) throw abortError({ outcome, value: given, cause: signal.reason });
       throw error;
     }
   }

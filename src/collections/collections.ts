@@ -31,27 +31,7 @@ export type {
   ReadOptions,
   SubscribeOptions,
 } from "./collection.ts";
-export {
-  AbortError,
-  BadIndexError,
-  BadOptionError,
-  BadVersionError,
-  BusyError,
-  ClosedError,
-  CollectionError,
-  DecodingError,
-  EncodingError,
-  GroupUnusableError,
-  OfflineError,
-  type Outcome,
-  ReadOnlyError,
-  TooLargeError,
-  TooManyError,
-  TypeMismatchError,
-  UnknownOutcomeError,
-  UnsupportedError,
-  ValidationError,
-} from "./collection-error.ts";
+export { ClosedError, CollectionError, type Outcome } from "./collection-error.ts";
 export type {
   CollectionHost,
   CollectionOptions,

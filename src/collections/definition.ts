@@ -11,7 +11,7 @@ import { DEFINITION, MAP_DEFINITION, OPEN, optionsOf } from "./call-options.ts";
 import type { Codec } from "./codec/codec.ts";
 import { msgpack } from "./codec/msgpack.ts";
 import type { Collection, CollectionMachine, Opened } from "./collection.ts";
-import { AbortError, collectionErrorOf, UnsupportedError } from "./collection-error.ts";
+import { abortError, collectionError, collectionErrorOf } from "./collection-error.ts";
 import type { FrontName } from "./front.ts";
 import type { StandardSchema } from "./standard-schema.ts";
 
@@ -31,7 +31,7 @@ export interface CollectionOptions {
   readonly name: string;
   /**
    * A name and version that you choose for the type of the values, such as "config@1". Opening the
-   * collection with a different type fails with TypeMismatchError.
+   * collection with a different type fails with COLLECTION_TYPE_MISMATCH.
    */
   readonly type: string;
   /**
@@ -81,8 +81,8 @@ export interface OpenOptions extends WaitOptions {
 
 /**
  * The definition of a collection, which opens it on a node. `writer` and `reader` resolve when the
- * collection is available on that node and online. They reject with TypeMismatchError,
- * OfflineError, ClosedError or AbortError.
+ * collection is available on that node and online. They reject with COLLECTION_TYPE_MISMATCH,
+ * COLLECTION_OFFLINE, COLLECTION_CLOSED or COLLECTION_ABORTED.
  */
 export interface Definition<Writer extends Reader, Reader> {
   readonly name: string;
@@ -124,7 +124,7 @@ export function define<M extends CollectionMachine, Writer extends Collection<M,
   function groupOn(node: CollectionHost): MachineHost {
     if (group === undefined) return node.group;
     if (node.groupOf !== undefined) return node.groupOf(group);
-    throw new UnsupportedError({ value: group });
+    throw collectionError("COLLECTION_UNSUPPORTED", { value: group });
   }
 
   async function open(node: CollectionHost, options: OpenOptions, canWrite: boolean) {
@@ -145,7 +145,7 @@ export function define<M extends CollectionMachine, Writer extends Collection<M,
     } catch (error) {
       if (error instanceof GroupError) throw collectionErrorOf(error, name);
       if (signal?.aborted) {
-        throw new AbortError("none", { cause: signal.reason }, host?.unavailableReason);
+        throw abortError({ cause: signal.reason }, host?.unavailableReason);
       }
       throw error;
     }

@@ -3,10 +3,12 @@
  * version. If the history no longer reaches back to that version, or the version belongs to a log
  * that was lost, the consumer receives the whole state instead.
  */
+
+import { hasCode } from "../base/errors.ts";
 import type { WaitOptions } from "../group/state/hosted.ts";
 import { type Commit, changesAfter, type Version } from "../group/state/version.ts";
 import type { LogIndex } from "../raft/position.ts";
-import { BadVersionError, BusyError, ClosedError, OfflineError } from "./collection-error.ts";
+import { ClosedError, CollectionError } from "./collection-error.ts";
 
 export type ChangeOrReset<C, S> =
   | { readonly version: Version; readonly change: C }
@@ -32,14 +34,18 @@ export interface Followed<C, S> {
 
 /**
  * Parses the `from` option. It also accepts a version that was stored as a string, and null (as 0)
- * for a version that was never stored. Throws BadVersionError if `from` is not a valid version.
+ * for a version that was never stored. Throws COLLECTION_BAD_VERSION if `from` is not a valid version.
  */
 export function versionFrom(from: unknown): Version {
   const isText = typeof from === "string" && from.trim() !== "";
   const isStored = isText || from === null || ["number", "bigint"].includes(typeof from);
   const place = isStored ? Number(from) : Number.NaN;
   if (place >= 0 && place < Number.POSITIVE_INFINITY) return place;
-  throw new BadVersionError(from);
+  throw new CollectionError(
+    "COLLECTION_BAD_VERSION",
+    `changes cannot be followed from ${typeof from === "object" ? "an object" : String(from)}: pass a version that the collection has returned, 0 for all changes, or no version for future changes only.`,
+    { value: from },
+  );
 }
 
 /** Yields the changes after `from` until the collection is closed. */
@@ -94,7 +100,7 @@ async function reaches<C, S>(
       return followed.version < place ? "never" : "reached";
     } catch (error) {
       if (error instanceof ClosedError) return "closed";
-      if (!(error instanceof OfflineError || error instanceof BusyError)) throw error;
+      if (!hasCode(error, "COLLECTION_OFFLINE") && !hasCode(error, "COLLECTION_BUSY")) throw error;
     }
     const isWorthwhile = () => followed.isOnline || followed.version >= place;
     if ((await followed.until(isWorthwhile, options)) === "closed") return "closed";

@@ -11,7 +11,7 @@ import {
   type Opened,
   type SubscribeOptions,
 } from "./collection.ts";
-import { BadIndexError, UnsupportedError } from "./collection-error.ts";
+import { CollectionError, collectionError } from "./collection-error.ts";
 import {
   type CollectionOptions,
   codecOf,
@@ -339,7 +339,8 @@ export class ListWriter<T, In = T> extends ListReader<T> {
   ): Promise<Changed & { readonly answer: AnswerTo<C> }> {
     const done = await this.propose(given, options, () => andThen(prepare(), encodeListCommand));
     const answer = decodeListAnswer(type, done.answer);
-    if (answer.type === "not-understood") throw new UnsupportedError({ value: given });
+    if (answer.type === "not-understood")
+      throw collectionError("COLLECTION_UNSUPPORTED", { value: given });
     return { version: done.version, answer: answer as AnswerTo<C> };
   }
 }
@@ -350,5 +351,9 @@ type AnswerTo<C extends ListCommand["type"]> = ListAnswer & {
 
 function placeOf(index: number, given: unknown): number {
   if (Number.isSafeInteger(index) && index >= 0) return index;
-  throw new BadIndexError(index, { value: given });
+  throw new CollectionError(
+    "COLLECTION_BAD_INDEX",
+    `${String(index)} is not a valid list index: use a non-negative integer. Nothing was changed.`,
+    { value: given },
+  );
 }

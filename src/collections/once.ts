@@ -55,7 +55,7 @@ export class OnceReader<T> extends ValueCollection<T | undefined, T> {
     return this.machine.get(KEY) !== undefined;
   }
 
-  /** Waits until the value is set, and returns it. Rejects with AbortError or ClosedError. */
+  /** Waits until the value is set, and returns it. Rejects with COLLECTION_ABORTED or COLLECTION_CLOSED. */
   async value(options: WaitOptions = {}): Promise<T> {
     return (await this.when.is(() => this.isSet, options)) as T;
   }

@@ -1,8 +1,10 @@
 /**
  * Validates and encodes values that are written to a collection, and decodes values that are read.
  */
+
+import { messageOf } from "../base/errors.ts";
 import type { Codec } from "./codec/codec.ts";
-import { DecodingError, EncodingError, ValidationError } from "./collection-error.ts";
+import { CollectionError, validationError } from "./collection-error.ts";
 import type { SchemaResult, StandardSchema } from "./standard-schema.ts";
 
 export type MaybePromise<T> = T | Promise<T>;
@@ -53,13 +55,17 @@ export class ValueFormat<In, Out> {
     try {
       return codec.encode(value);
     } catch (cause) {
-      throw new EncodingError(codec.id, { value: given, cause });
+      throw new CollectionError(
+        "COLLECTION_ENCODING",
+        `${codec.id} cannot encode the value: ${messageOf(cause)}. Nothing was changed.`,
+        { value: given, cause },
+      );
     }
   }
 
   /**
    * Adds the property `name` to the result of a write, with the value decoded from `bytes`. If
-   * decoding fails, the DecodingError is thrown only when the property is read, because the write
+   * decoding fails, the error is thrown only when the property is read, because the write
    * itself has succeeded.
    */
   answered<R extends object, N extends string>(
@@ -86,18 +92,20 @@ export class ValueFormat<In, Out> {
     try {
       value = codec.decode(bytes);
     } catch (cause) {
-      throw new DecodingError(codec.id, { value: bytes, cause });
+      throw new CollectionError(
+        "COLLECTION_DECODING",
+        `${codec.id} cannot decode a value in the collection. The stored bytes are unchanged. Write the value again to replace them.`,
+        { value: bytes, cause },
+      );
     }
     if (strict !== true || schema === undefined) return value;
     const result = schema["~standard"].validate(value);
     if (!(result instanceof Promise)) return accepted(result, value);
-    throw new ValidationError([{ message: "the strict option requires a synchronous schema" }], {
-      value,
-    });
+    throw validationError([{ message: "the strict option requires a synchronous schema" }], value);
   }
 }
 
 function accepted<Out>(result: SchemaResult<Out>, given: unknown): Out {
   if (result.issues === undefined) return result.value;
-  throw new ValidationError(result.issues, { value: given });
+  throw validationError(result.issues, given);
 }

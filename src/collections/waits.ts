@@ -4,7 +4,7 @@ import { holding } from "../base/holding.ts";
 import { offAbort, onAbort } from "../base/on-abort.ts";
 import type { Hosted, WaitOptions } from "../group/state/hosted.ts";
 import type { Machine } from "../group/state/machine.ts";
-import { AbortError } from "./collection-error.ts";
+import { abortError } from "./collection-error.ts";
 
 export class Waits {
   readonly #waiting = new Set<() => void>();
@@ -17,7 +17,7 @@ export class Waits {
 
   /**
    * Resolves with "met" as soon as `isMet` returns true, or with "closed" if the collection closes
-   * first. Rejects with AbortError.
+   * first. Rejects with COLLECTION_ABORTED.
    */
   until(isMet: () => boolean, { signal }: WaitOptions = {}): Promise<"met" | "closed"> {
     const wait = new Promise<"met" | "closed">((resolve, reject) => {
@@ -27,7 +27,7 @@ export class Waits {
       };
       const abort = () => {
         end();
-        reject(new AbortError("none", { cause: signal?.reason }));
+        reject(abortError({ cause: signal?.reason }));
       };
       const check = () => {
         try {

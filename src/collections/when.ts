@@ -12,8 +12,8 @@ export interface Progress {
 }
 
 /**
- * Waits for conditions on a collection. All methods reject with AbortError if their signal is
- * aborted, and with ClosedError if the collection is closed.
+ * Waits for conditions on a collection. All methods reject with COLLECTION_ABORTED if their signal is
+ * aborted, and with COLLECTION_CLOSED if the collection is closed.
  */
 export class When<V> {
   readonly #waits: Waits;

@@ -1,7 +1,7 @@
 /** The base class of the collections that use the keyed state machine: Cell, Once, Map and Set. */
 import type { WaitOptions } from "../../group/state/hosted.ts";
 import { type Changed, Collection } from "../collection.ts";
-import { UnsupportedError } from "../collection-error.ts";
+import { collectionError } from "../collection-error.ts";
 import { andThen, type MaybePromise } from "../value-format.ts";
 import {
   decodeKeyedAnswer,
@@ -31,7 +31,8 @@ export abstract class KeyedCollection<V> extends Collection<KeyedMachine, V> {
   ): Promise<Changed & { readonly answer: AnswerTo<T> }> {
     const done = await this.propose(given, options, () => andThen(prepare(), encodeKeyedCommand));
     const answer = decodeKeyedAnswer(type, done.answer);
-    if (answer.type === "not-understood") throw new UnsupportedError({ value: given });
+    if (answer.type === "not-understood")
+      throw collectionError("COLLECTION_UNSUPPORTED", { value: given });
     return { version: done.version, answer: answer as AnswerTo<T> };
   }
 }

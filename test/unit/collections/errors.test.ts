@@ -49,7 +49,7 @@ describe("a change", () => {
     ["COLLECTION_VALIDATION", {}, "does not match the schema"],
   ])("is rejected if it fails the schema: %s", async (code, value, message) => {
     const error = await errorOf(cell.set(value as string));
-    expect(error).toMatchObject({ code, value, outcome: "none", name: "ValidationError" });
+    expect(error).toMatchObject({ code, value, outcome: "none", name: "CollectionError" });
     expect(error.message).toContain(message);
     expect(group.log).toEqual([]);
   });
