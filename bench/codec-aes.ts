@@ -5,9 +5,10 @@
 import { createCipheriv, createDecipheriv, webcrypto } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { cbc } from "@noble/ciphers/aes.js";
-import { createCodec, loadCodec } from "ringlet/codec";
+import { loadCodec } from "ringlet/codec";
 import { type Contender, interleave } from "./interleave.ts";
 import type { BenchTable } from "./table.ts";
+import { load } from "./unexported.ts";
 
 const SIZES = [64, 1024, 16 * 1024, 1024 * 1024];
 const ALGORITHM = "aes-128-cbc";
@@ -40,6 +41,7 @@ async function all(
   plain: Uint8Array<ArrayBuffer>,
   direction: Direction,
 ): Promise<Contender[]> {
+  const { createCodec } = await load<typeof import("../dist/codec/codec.js")>("codec/codec.js");
   const kernel = createCodec(readFileSync(new URL(import.meta.resolve("ringlet/codec.wasm"))));
   const codec = loadCodec();
   const sealed = new Uint8Array(kernel.aesEncrypt(key, iv, plain));

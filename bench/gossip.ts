@@ -2,10 +2,13 @@
 // membership state machines, in simulated time, so the results are the same on every machine.
 // Messages take 1 to 20 ms.
 
-import { MemberWorld, type MemberWorldOptions } from "ringlet/sim";
+import type { MemberWorldOptions, MemberWorld as World } from "../dist/sim/sim.js";
 import type { BenchOptions } from "./options.ts";
 import { quantile } from "./quantile.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
+import { load } from "./unexported.ts";
+
+const { MemberWorld } = await load<typeof import("../dist/sim/sim.js")>("sim/sim.js");
 
 const NOT_MET_AFTER_MS = 60_000;
 const HOUR_MS = 3_600_000;
@@ -127,7 +130,7 @@ export function gossipBench(
 }
 
 /** Returns a simulated cluster that has reached a steady state. */
-function worldOf(options: MemberWorldOptions): MemberWorld {
+function worldOf(options: MemberWorldOptions): World {
   const world = new MemberWorld(options);
   world.run(SETTLE_MS);
   return world;
@@ -176,7 +179,7 @@ function crashTimes(members: number, crashes: number): number[] {
   const times: number[] = [];
   for (let crash = 0; crash < crashes; crash++) {
     let died = Number.POSITIVE_INFINITY;
-    let world: MemberWorld | undefined;
+    let world: World | undefined;
     world = new MemberWorld({
       seed: `crash ${members} ${crash}`,
       members,

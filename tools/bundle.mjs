@@ -36,7 +36,6 @@ const EXPORTS = {
   adapters: "adapters/adapters",
   "node-adapters": "adapters/node-adapters",
   query: "adapters/query",
-  sim: "sim/sim",
   // ringlet/testing loads these two with require().
   "testing-nodes": "testing/test-nodes",
   "testing-commands": "runtime/node/all-commands",

@@ -1,9 +1,8 @@
 /** The exports of `ringlet/codec` other than `loadCodec`. Each runtime's loader re-exports them. */
 
 export { RingletError } from "../base/errors.ts";
-export type { AesProvider } from "./aes.ts";
 export type { CapabilityEntry } from "./capabilities.ts";
-export { type Codec, type CodecOptions, createCodec } from "./codec.ts";
+export type { Codec } from "./codec.ts";
 export { CodecError } from "./codec-error.ts";
 export {
   DNODE_ENCRYPTED,

@@ -88,7 +88,6 @@ export class MemberTable {
   readonly #hashes = new Set<bigint>();
   /** The only members whose records are accepted. Undefined if all are. */
   #retained: ReadonlySet<string> | undefined;
-  readonly #forgotten = new Set<string>();
   readonly #listeners = new Set<RecordListener>();
   #self: MemberRecord;
   #hash = 0n;
@@ -167,12 +166,6 @@ export class MemberTable {
     return this.#removeForgotten();
   }
 
-  /** Removes a member permanently. Later gossip about the member is rejected. */
-  forget(id: string): void {
-    this.#forgotten.add(id);
-    this.#removeForgotten();
-  }
-
   #removeForgotten(): string[] {
     const removed = [...this.#held].filter(([id]) => this.hasForgotten(id));
     for (const [id, { hash }] of removed) {
@@ -183,10 +176,10 @@ export class MemberTable {
     return removed.map(([id]) => id);
   }
 
-  /** Returns true if retain() or forget() has excluded the member. */
+  /** Returns true if retain() has excluded the member. */
   hasForgotten(id: string): boolean {
     if (id === this.#self.id) return false;
-    return this.#forgotten.has(id) || this.#retained?.has(id) === false;
+    return this.#retained?.has(id) === false;
   }
 
   /** Calls `listener` for each change. Returns a function that unsubscribes. */

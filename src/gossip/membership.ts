@@ -142,13 +142,6 @@ export class Membership {
     return removed;
   }
 
-  /** Removes a member permanently. Applications call it through MemberWorld of `ringlet/sim`. */
-  forget(id: string): void {
-    this.table.forget(id);
-    this.down(id);
-    this.detector.forget(id);
-  }
-
   /** Records traffic from a member that is not a membership message. */
   heard(id: string, { monotonicMs }: Moment): void {
     this.detector.wake(monotonicMs);

@@ -1,7 +1,6 @@
-/// <reference path="../runtime/platform-types.ts" preserve="true" />
 /**
- * The entry point of `ringlet/sim`, a deterministic simulator that runs whole clusters in virtual
- * time.
+ * A deterministic simulator that runs whole clusters in virtual time. The tools and benchmarks
+ * import it through this file. It is not part of the package.
  *
  * ```ts
  * const report = await runSimulation({ seed: "1", platform, settle });

@@ -83,7 +83,7 @@ describe("the sources in src/ and test/sim/", () => {
     expect(said.join("\n")).toBe("");
   });
 
-  it("have a simulator's file in src/ only if ringlet/sim needs it", () => {
+  it("have a simulator's file in src/ only if src/sim/sim.ts needs it", () => {
     const unused = new Map(sources.map((source) => [source.path, source]));
     const use = (path = "") => {
       const source = unused.get(path);

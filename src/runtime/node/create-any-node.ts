@@ -35,9 +35,9 @@ export function createNode<F extends AnyFormat = "bytes">(
  * exit code to 1 if that fails.
  *
  * If startup fails, nothing is left running, and the promise rejects with a RingletError:
- * - BAD_SETTING (a SettingError): an option is unknown or invalid.
+ * - BAD_SETTING: an option is unknown or invalid.
  * - BAD_CONF_FILE: `confFile` cannot be read or has errors. The message names each file and line.
- * - LISTEN_* (a ListenError): the node cannot listen on an address.
+ * - LISTEN_*: the node cannot listen on an address.
  * - DATA_*, DISK_*, LMDB_MISSING: the data directory cannot be used.
  * - BUCKET_*: the bucket cannot be used. While it is unavailable, or is the home of another
  *   process, the call waits instead. `signal` cancels the wait.

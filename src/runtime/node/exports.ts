@@ -5,8 +5,6 @@ export type { BackendOptions, UnixSocket } from "../../backend/options.ts";
 export { RingletError } from "../../base/errors.ts";
 export type { Logger } from "../../base/logger.ts";
 export type { SizeOption } from "../../base/options/readers.ts";
-export type { SettingValues } from "../../base/settings/setting-table.ts";
-export { SettingError } from "../../base/settings/settings.ts";
 export type {
   As,
   SetConditions,
@@ -39,12 +37,12 @@ export {
   type GivenCapability,
   ProgramCapabilities as CapabilityRegistry,
 } from "../../link/given-capabilities.ts";
-export {
+export type {
   ReceivedSnapshot,
-  type SizedBytes,
-  type SnapshotContent,
-  type SnapshotSink,
-  type SnapshotSource,
+  SizedBytes,
+  SnapshotContent,
+  SnapshotSink,
+  SnapshotSource,
 } from "../../native-snapshot/program-snapshots.ts";
 export type { SentSnapshot } from "../../native-snapshot/send-snapshot.ts";
 export type { NodeMap } from "../../node-lifecycle/node-map.ts";
@@ -59,7 +57,6 @@ export type { CreateEdgeNodeOptions } from "../web/create-node.ts";
 export type { LeaveOptions } from "./cluster/leave.ts";
 export { createNode } from "./create-any-node.ts";
 export type { Node } from "./create-node.ts";
-export { loadPemKey } from "./files/pem-key.ts";
 export type {
   ClusterInstance,
   HandleSignalsOptions,
@@ -75,7 +72,6 @@ export type {
   SnapshotReceiver,
 } from "./native-snapshot/snapshot-channel.ts";
 export { receiveSnapshots, sendSnapshot } from "./native-snapshot/snapshots.ts";
-export { ListenError } from "./net/listen-error.ts";
-export { type CreateNodeOptions, DEFAULT_LISTEN, type ListenAddress } from "./node-options.ts";
+export type { CreateNodeOptions, ListenAddress } from "./node-options.ts";
 export { sharedNode } from "./shared-node.ts";
 export type { NodeReadyOptions } from "./until-ready.ts";

@@ -34,7 +34,6 @@ import { type AnyFormat, REPLY_FORMATS } from "../../client/reply-format.ts";
 import {
   type ClientListeners,
   clientListenersOf,
-  DEFAULT_PORT,
   LISTENER_READERS,
   type ListenerChoice,
   type ListenerOptions,
@@ -62,8 +61,6 @@ import { DEFAULT_LOG } from "./visible-warning.ts";
 /** The host and port of a listener. */
 export type ListenAddress = HostPort;
 
-/** The default address of `ringlet serve` for Redis clients. */
-export const DEFAULT_LISTEN: ListenAddress = { host: "127.0.0.1", port: DEFAULT_PORT };
 /** The default address for other cluster members. */
 const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
 

@@ -14,7 +14,7 @@ import type { ObjectState } from "./platform.ts";
  */
 export interface NodeObject<F extends AnyFormat = "bytes"> extends CommandMethods<F> {
   /**
-   * Handles a request. A WebSocket at CLIENT_PATH is a client connection from `ringlet/web`, and a
+   * Handles a request. A WebSocket at "/client" is a client connection from `ringlet/web`, and a
    * WebSocket at "/" is a link from another member. Other requests are commands over HTTP.
    */
   fetch(request: Request): Promise<Response>;

@@ -5,10 +5,8 @@
  */
 export { RingletError } from "../../base/errors.ts";
 export type { Logger } from "../../base/logger.ts";
-export { SettingError } from "../../base/settings/settings.ts";
 export { type ScanKeysOptions, scanKeys } from "../../client/scan-keys.ts";
 export { collections } from "../../node-lifecycle/groups.ts";
-export { CLIENT_PATH } from "./client-path.ts";
 export type { DurableNodeClass, NodeObject, NodeObjectClass } from "./object-api.ts";
 export { type NodeStub, objectClient } from "./object-client.ts";
 export type { NodeObjectOptions } from "./object-options.ts";

@@ -22,7 +22,7 @@ import { readLedger } from "./sql-ledger.ts";
 export interface RegionalObjectClass<Env>
   extends ObjectClass<Env, { fetch(request: Request): Promise<Response> }> {
   /**
-   * Serves the HTTP API, and WebSocket clients at CLIENT_PATH. Requests under "/primary" always run
+   * Serves the HTTP API, and WebSocket clients at "/client". Requests under "/primary" always run
    * in the primary region. Invalid options get a response with status 500.
    */
   readonly fetch: (request: Request, env: Env) => Promise<Response>;
