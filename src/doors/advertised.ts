@@ -30,7 +30,7 @@ export function readAdvertised(setting: string): HostPort | undefined {
   const found = parseHostPort(text) ?? parseHostPort(isBareIpv6 ? `[${text}]:0` : `${text}:0`);
   if (found !== undefined && !isAnywhere(found.host)) return found;
   throw new SettingError(
-    "clientAddress",
+    "advertise",
     `${shownText(text)} is not an address that clients can connect to: give host:port, as in 203.0.113.5:6379, or only the host`,
   );
 }

@@ -193,7 +193,7 @@ const LIMITED: Readonly<Record<string, "outputLimitBytes" | "subscriberLimitByte
   replica: "none",
 };
 
-const limitError = (reason: string) => new SettingError("outputLimitBytes", reason);
+const limitError = (reason: string) => new SettingError("outputLimit", reason);
 
 /** `notify-keyspace-events`, with the same letters and order as Redis. */
 const EVENTS: Parameter = {

@@ -165,7 +165,7 @@ export class RingKeyspace extends LocalKeyspace {
     this.#hasBackend = hasBackend;
     const events = wantedEvents(settings.get("keyspaceEvents"));
     if (hasBackend && parts.strict() === undefined && wantsCommands(events)) {
-      throw new SettingError("keyspaceEvents", UNSUPPORTED_IN_RING);
+      throw new SettingError("notifyKeyspaceEvents", UNSUPPORTED_IN_RING);
     }
     this.ring = ring;
     this.#parts = parts;

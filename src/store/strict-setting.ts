@@ -13,7 +13,7 @@ export function strictDatabasesIn(setting: string): ReadonlySet<number> {
   const numbers = text.split(/[\s,]+/).map((word) => (/^\d{1,2}$/.test(word) ? Number(word) : -1));
   if (numbers.some((number) => number < 0 || number >= DATABASES)) {
     throw new SettingError(
-      "strictDatabases",
+      "strict",
       `give all, no, or numbers of databases from 0 to ${DATABASES - 1} with commas between them, as in 0,1`,
     );
   }

@@ -16,7 +16,7 @@ const LOADS: Load[] = [
   { shape: "list", valueBytes: 2000, keys: 1, pipeline: 100 },
 ];
 
-const OPTIONS = { listen: false, log: SILENT, diskReserveBytes: 4096 } as const;
+const OPTIONS = { listen: false, log: SILENT, diskReserve: 4096 } as const;
 
 const serveAt = (data: string) => ["serve", "--listen", "127.0.0.1:0", "--data", data];
 

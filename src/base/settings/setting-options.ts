@@ -1,19 +1,40 @@
 /**
- * Settings as createNode() options. Each setting accepts two names: its flag in camel case
- * (`maxmemoryPolicy`) and its key in SettingValues (`maxMemoryPolicy`).
+ * Settings as createNode() options. An option is named after its flag, in camel case (`maxclients`),
+ * and not after its key in SettingValues (`maxClients`). Buckets store the keys.
  */
 import { type OptionReader, type OptionTable, wrongOption } from "../options/options.ts";
 import { choice, type SizeOption, size, text, truth, wholeNumber } from "../options/readers.ts";
 import { type OptionNameOf, optionOf } from "./flag.ts";
 import type { Setting } from "./setting.ts";
 import { SettingError } from "./setting-error.ts";
-import { SETTINGS, type SettingName, type SettingValues, settingNames } from "./setting-table.ts";
+import {
+  optionFor,
+  SETTINGS,
+  type SettingName,
+  type SettingValues,
+  settingNames,
+} from "./setting-table.ts";
 
-type FlagOf<Name extends SettingName> = (typeof SETTINGS)[Name] extends {
+/** The settings whose option has the key as a second name, because the manual shows both. */
+const SECOND_NAMES = [
+  "password",
+  "maxMemoryBytes",
+  "maxMemoryPolicy",
+  "ceilingBytes",
+  "rewriteMinBytes",
+  "changesBufferBytes",
+  "busyReplyMs",
+  "scriptMemoryBytes",
+  "maxLinkQueueBytes",
+  "entropyStreamBytes",
+  "groupElectionMs",
+] as const satisfies readonly SettingName[];
+
+type OptionOf<Name extends SettingName> = (typeof SETTINGS)[Name] extends {
   readonly flag: infer Flag extends string;
 }
-  ? OptionNameOf<Flag>
-  : never;
+  ? OptionNameOf<Flag> | Extract<Name, (typeof SECOND_NAMES)[number]>
+  : Name;
 
 /** The values that the option of a setting accepts. */
 type ValueOf<Name extends SettingName> = Name extends "strictDatabases"
@@ -22,22 +43,27 @@ type ValueOf<Name extends SettingName> = Name extends "strictDatabases"
     ? SizeOption
     : SettingValues[Name];
 
-/** All settings, each under its flag name in camel case and under its key in SettingValues. */
+/** All settings, each under the name of its flag in camel case. */
 export type SettingOptions = {
-  readonly [Name in SettingName as FlagOf<Name> | Name]?: ValueOf<Name> | undefined;
+  readonly [Name in SettingName as OptionOf<Name>]?: ValueOf<Name> | undefined;
 };
 
 /** Maps every accepted option name to its setting. The preferred names come first. */
-export const SETTING_OF: ReadonlyMap<string, SettingName> = new Map(
-  [properName, (name: SettingName) => name].flatMap((nameOf) =>
-    settingNames.map((setting) => [nameOf(setting), setting] as const),
-  ),
+export const SETTING_OF: ReadonlyMap<string, SettingName> = new Map([
+  ...settingNames.map((name) => [optionFor(name), name] as const),
+  ...SECOND_NAMES.map((name) => [name, name] as const),
+]);
+
+/** Maps the keys that are not options to the options of their settings, for suggestions. */
+export const KEY_NAMES: Readonly<Record<string, string>> = Object.fromEntries(
+  settingNames.filter((name) => !SETTING_OF.has(name)).map((name) => [name, optionFor(name)]),
 );
 
-/** Returns the preferred name of the option for a setting. */
-export function properName(name: SettingName): string {
-  const { flag }: Setting = SETTINGS[name];
-  return flag === undefined ? name : optionOf(flag);
+/** Returns the options that produce these settings. */
+export function asOptions(settings: Partial<SettingValues>): SettingOptions {
+  return Object.fromEntries(
+    Object.entries(settings).map(([name, value]) => [optionFor(name as SettingName), value]),
+  );
 }
 
 /** The validator for each accepted option name. */
@@ -49,7 +75,7 @@ export const SETTING_READERS: OptionTable = Object.fromEntries(
 export const REDIS_NAMES: Readonly<Record<string, string>> = Object.fromEntries(
   settingNames.flatMap((name) => {
     const { redisNames = [] }: Setting = SETTINGS[name];
-    return redisNames.map((redisName) => [optionOf(redisName), properName(name)]);
+    return redisNames.map((redisName) => [optionOf(redisName), optionFor(name)]);
   }),
 );
 

@@ -5,6 +5,7 @@
 import { CLIENT_SETTINGS } from "./client-settings.ts";
 import { DATA_SETTINGS } from "./data-settings.ts";
 import { ENTROPY_SETTINGS } from "./entropy-settings.ts";
+import { optionOf } from "./flag.ts";
 import { GROUP_SETTINGS } from "./group-settings.ts";
 import { LATENCY_SETTINGS } from "./latency-settings.ts";
 import { LINK_SETTINGS } from "./link-settings.ts";
@@ -13,6 +14,7 @@ import { MEMBER_SETTINGS } from "./member-settings.ts";
 import { RING_SETTINGS } from "./ring-settings.ts";
 import { SCRIPT_SETTINGS } from "./script-settings.ts";
 import { SEARCH_SETTINGS } from "./search-settings.ts";
+import type { Setting } from "./setting.ts";
 
 /** All settings by name. */
 export const SETTINGS = {
@@ -44,3 +46,9 @@ export type SettingValues = { readonly [N in SettingName]: ValueOf<(typeof SETTI
 
 /** The names of all settings, in table order. */
 export const settingNames = Object.keys(SETTINGS) as readonly SettingName[];
+
+/** Returns the name of the createNode() option for a setting. */
+export function optionFor(name: SettingName): string {
+  const { flag }: Setting = SETTINGS[name];
+  return flag === undefined ? name : optionOf(flag);
+}

@@ -2,7 +2,13 @@
 import type { Advice } from "../advice.ts";
 import { parseBytes, type Setting } from "./setting.ts";
 import { SettingError } from "./setting-error.ts";
-import { SETTINGS, type SettingName, type SettingValues, settingNames } from "./setting-table.ts";
+import {
+  optionFor,
+  SETTINGS,
+  type SettingName,
+  type SettingValues,
+  settingNames,
+} from "./setting-table.ts";
 import { canonicalStrict } from "./strict-value.ts";
 
 export { SettingError } from "./setting-error.ts";
@@ -93,7 +99,7 @@ export class Settings {
     for (const name of names) {
       checkSetting(name, changes[name]);
       if (!SETTINGS[name].atRunTime && changes[name] !== this.#values[name]) {
-        throw new SettingError(name, "it can only be set when the node starts");
+        throw invalid(name, "it can only be set when the node starts");
       }
     }
     const before = { ...this.#values };
@@ -165,17 +171,19 @@ export function parseSetting<N extends SettingName>(name: N, text: string): Sett
   return value as SettingValues[N];
 }
 
+const invalid = (name: SettingName, reason: string) => new SettingError(optionFor(name), reason);
+
 function parseText(name: SettingName, text: string): string | number | boolean {
   const setting: Setting = SETTINGS[name];
   switch (setting.type) {
     case "bytes": {
       const bytes = parseBytes(text);
-      if (bytes === undefined) throw new SettingError(name, "argument must be a memory value");
+      if (bytes === undefined) throw invalid(name, "argument must be a memory value");
       return bytes;
     }
     case "integer": {
       if (!/^\s*-?\d{1,15}\s*$/.test(text)) {
-        throw new SettingError(name, "argument couldn't be parsed into an integer");
+        throw invalid(name, "argument couldn't be parsed into an integer");
       }
       return Number(text);
     }
@@ -183,7 +191,7 @@ function parseText(name: SettingName, text: string): string | number | boolean {
       const word = text.trim().toLowerCase();
       if (word === "yes") return true;
       if (word === "no") return false;
-      throw new SettingError(name, "argument must be 'yes' or 'no'");
+      throw invalid(name, "argument must be 'yes' or 'no'");
     }
     case "choice":
       return text.trim().toLowerCase();
@@ -203,27 +211,24 @@ function checkSetting(name: SettingName, value: unknown): void {
         value < setting.min ||
         value > setting.max
       ) {
-        throw new SettingError(
-          name,
-          `argument must be between ${setting.min} and ${setting.max} inclusive`,
-        );
+        throw invalid(name, `argument must be between ${setting.min} and ${setting.max} inclusive`);
       }
       return;
     case "choice":
       if (typeof value !== "string" || !setting.choices.includes(value)) {
-        throw new SettingError(
+        throw invalid(
           name,
           `argument(s) must be one of the following: ${setting.choices.join(", ")}`,
         );
       }
       return;
     case "boolean":
-      if (typeof value !== "boolean") throw new SettingError(name, "argument must be a boolean");
+      if (typeof value !== "boolean") throw invalid(name, "argument must be a boolean");
       return;
     case "text":
-      if (typeof value !== "string") throw new SettingError(name, "argument must be text");
+      if (typeof value !== "string") throw invalid(name, "argument must be text");
       if (setting.form?.pattern.test(value) === false) {
-        throw new SettingError(name, `argument must be ${setting.form.wanted}`);
+        throw invalid(name, `argument must be ${setting.form.wanted}`);
       }
       return;
   }

@@ -2,6 +2,7 @@
 
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import { asOptions } from "../../base/settings/setting-options.ts";
 import { DEFAULT_PORT } from "../../conf/client-listeners.ts";
 import { logDiagnostic } from "../../conf/diagnostic.ts";
 import { startInstance } from "../../runtime/node/instance/instance.ts";
@@ -62,8 +63,8 @@ function start(options: ServeOptions, log: Logger): Promise<ClusterInstance> {
   const { listen, ...member } = cluster!.options;
   return startInstance(
     {
-      ...options.settings,
-      dataFolder: options.settings.dataFolder || false,
+      ...asOptions(options.settings),
+      data: options.settings.dataFolder || false,
       ...options.autopilot,
       ...listeners,
       port: listeners.port ?? (listeners.tlsPort ? 0 : DEFAULT_PORT),

@@ -4,6 +4,7 @@
 import { resolve } from "node:path";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import { asOptions } from "../../base/settings/setting-options.ts";
 import { isDynomiteFile } from "../../conf/configuration.ts";
 import { COMMAND_LINE, logDiagnostic } from "../../conf/diagnostic.ts";
 import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
@@ -200,8 +201,8 @@ export async function start(
   try {
     const node = await createNode(
       {
-        ...options.settings,
-        dataFolder: options.settings.dataFolder || false,
+        ...asOptions(options.settings),
+        data: options.settings.dataFolder || false,
         ...options.listeners,
         memcachedListen: options.memcached,
         gossipJsonListen: options.gossipJson,

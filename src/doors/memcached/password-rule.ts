@@ -19,13 +19,13 @@ export function enforcePasswordRule({ settings, access }: CommandHost, servedBy:
   check(settings.get("password"));
   if (settings.get("ticketKeysFile") !== "") {
     throw new SettingError(
-      "ticketKeysFile",
+      "ticketKeys",
       `memcached clients cannot send tickets, so ${servedBy} would be open to everyone: leave out --ticket-keys or ${servedBy}`,
     );
   }
   if (access.users?.isDefined) {
     throw new SettingError(
-      "aclFile",
+      "aclfile",
       `ACL users are defined, but memcached clients cannot log in, so ${servedBy} would be open to everyone: delete the users or leave out ${servedBy}`,
     );
   }

@@ -64,7 +64,7 @@ export class Proposals {
     const { length } = command.command;
     const { maxCommandBytes, maxWaitingBytes } = this.#limits;
     if (length > maxCommandBytes) {
-      const message = `the command has ${length} bytes, but a group accepts at most ${maxCommandBytes} (groupMaxCommandBytes); it was not applied`;
+      const message = `the command has ${length} bytes, but a group accepts at most ${maxCommandBytes} (groupMaxCommand); it was not applied`;
       const size = { bytes: length, maxBytes: maxCommandBytes };
       return Promise.reject(new GroupError("GROUP_TOO_LARGE", message, "none", { size }));
     }

@@ -134,7 +134,7 @@ export interface Node<F extends AnyFormat = "bytes">
   readonly closed: Promise<RingletError | undefined>;
   /**
    * Stops the node and closes all connections. The data is lost unless the node has a data
-   * directory (`dataFolder`) or a bucket. With `leaveOnStop`, a member first leaves its cluster.
+   * directory (`data`) or a bucket. With `leaveOnStop`, a member first leaves its cluster.
    *
    * With a bucket, the node first uploads its last changes. If the bucket is the data's home and
    * does not get them, the node still closes, and the call rejects with RingletError BUCKET_UNSAVED.

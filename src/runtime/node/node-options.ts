@@ -24,6 +24,7 @@ import { type OptionNameOf, optionOf } from "../../base/settings/flag.ts";
 import { LISTEN_FLAGS } from "../../base/settings/listen-flags.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import {
+  KEY_NAMES,
   REDIS_NAMES,
   SETTING_READERS,
   type SettingOptions,
@@ -68,11 +69,11 @@ const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
  * The options of createNode().
  *
  * Settings, listen addresses and cluster options are named after the flags of `ringlet serve`, in
- * camel case: `maxmemoryPolicy` for `--maxmemory-policy`. Settings also accept their names in
- * SettingValues. An address is "host:port" or `{ host, port }`, and port 0 selects any free port.
+ * camel case: `maxmemoryPolicy` for `--maxmemory-policy`. An address is "host:port" or
+ * `{ host, port }`, and port 0 selects any free port.
  */
 export interface CreateNodeOptions
-  extends Omit<SettingOptions, "data" | "dataFolder">,
+  extends Omit<SettingOptions, "data">,
     ListenerOptions,
     ClusterFlagOptions,
     RedisOptions {
@@ -81,8 +82,6 @@ export interface CreateNodeOptions
    * standalone node is in memory by default. A cluster member needs this option or `bucket`.
    */
   readonly data?: string | false | undefined;
-  /** Another name for `data`. */
-  readonly dataFolder?: string | false | undefined;
   /**
    * The address for Redis clients, or for memcached clients if the backend is memcached. By default,
    * the node opens no client port, and serves only this process. `bind`, `port`, `tlsPort` and
@@ -230,7 +229,7 @@ export function readNodeOptions(given: unknown, isServer = false): NodeOptions {
   const { memcachedListen, gossipJsonListen, webListen, statsListen, entropyListen } = options;
   const { snapshotSource, snapshotSink } = options;
   const { dataFolder, ...settings } = settingsAmong(options);
-  const declinesFolder = (options.data ?? options.dataFolder) === false;
+  const declinesFolder = options.data === false;
   const listeners = clientListenersOf(options);
   const hasPort = isServer || asksForPort(options);
   const logger = logLevel === undefined ? log : atLevel(log ?? console, logLevel);
@@ -322,7 +321,6 @@ const READERS: OptionTable = {
   ),
   ...SETTING_READERS,
   data: pathOrFalse,
-  dataFolder: pathOrFalse,
   ...REDIS_READERS,
   logfile: (_, at) => {
     throw new SettingError(
@@ -349,6 +347,7 @@ const AUTOPILOT_READERS: OptionTable = {
 
 const NAMING = {
   alsoCalled: {
+    ...KEY_NAMES,
     ...REDIS_NAMES,
     host: "listen",
     address: "listen",

@@ -30,7 +30,7 @@ export function requireStorageChoice(given: object, options: NodeOptions): void 
     : new SettingError(emptyPath!, EMPTY_PATH);
 }
 
-const PATH_OPTIONS = ["data", "dataFolder", "dir"];
+const PATH_OPTIONS = ["data", "dir"];
 const SYNC_OPTIONS = ["fsync", "appendfsync"];
 
 const NO_CHOICE =

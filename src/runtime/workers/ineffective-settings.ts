@@ -1,8 +1,8 @@
 /** Warns about settings that a Durable Object accepts, but that have no effect on it. */
 import { type Logger, SILENT } from "../../base/logger.ts";
 import { CLUSTER_ONLY } from "../../base/settings/requirements.ts";
-import { properName } from "../../base/settings/setting-options.ts";
 import {
+  optionFor,
   type SettingName,
   type SettingValues,
   settingNames,
@@ -31,7 +31,7 @@ export function warnOfIneffectiveSettings(given: Partial<SettingValues>, node: O
       if (reason !== undefined || settings.get(name) === neutral) return;
       reason = reasonFor(name, node);
       if (reason === undefined) return;
-      visibleLog(log).warn(`${properName(name)} has no effect: ${reason}.`);
+      visibleLog(log).warn(`${optionFor(name)} has no effect: ${reason}.`);
     };
     if (name in given) check();
     settings.onChange(name, check);

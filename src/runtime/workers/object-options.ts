@@ -10,10 +10,12 @@ import {
 import { callable, type SizeOption, size, text, truth } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import {
+  KEY_NAMES,
   SETTING_READERS,
   type SettingOptions,
   settingsAmong,
 } from "../../base/settings/setting-options.ts";
+import { optionFor, type SettingName } from "../../base/settings/setting-table.ts";
 import { canonicalStrict } from "../../base/settings/strict-value.ts";
 
 /**
@@ -64,7 +66,7 @@ export const OBJECT_READERS = {
 } as const;
 
 /** Upstash calls the password a token. */
-export const OBJECT_NAMING: Naming = { alsoCalled: { token: "password" } };
+export const OBJECT_NAMING: Naming = { alsoCalled: { ...KEY_NAMES, token: "password" } };
 
 /**
  * Validates the options of an object. Throws SettingError for an unknown option or an invalid
@@ -83,7 +85,7 @@ export function readObjectOptions(given: unknown) {
   const file = Object.keys(settings).find((name) => /(File|Folder)$/.test(name));
   if (file !== undefined) {
     throw new SettingError(
-      file,
+      optionFor(file as SettingName),
       "a Durable Object has no files, and persists its data in its own storage: remove this option",
     );
   }

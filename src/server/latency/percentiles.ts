@@ -19,4 +19,4 @@ export function parsePercentiles(text: string): number[] {
   return percentiles;
 }
 
-const refused = (reason: string) => new SettingError("latencyPercentiles", reason);
+const refused = (reason: string) => new SettingError("latencyTrackingInfoPercentiles", reason);

@@ -21,7 +21,7 @@ export function eventLetters(setting: string): string {
   const text = setting.trim().replaceAll("A", ALL);
   if ([...text].some((letter) => !ORDER.includes(letter))) {
     throw new SettingError(
-      "keyspaceEvents",
+      "notifyKeyspaceEvents",
       "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
     );
   }

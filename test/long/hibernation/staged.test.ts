@@ -482,7 +482,7 @@ describe("an object", () => {
     await http("CONFIG", "SET", "notify-keyspace-events", "KEA");
     await hibernate();
     expect(await http("CONFIG", "GET", "maxmemory-policy")).toContain("allkeys-lru");
-    await hibernate({ options: { password: "secret", maxClients: 50 } });
+    await hibernate({ options: { password: "secret", maxclients: 50 } });
     expect(await http("CONFIG", "GET", "maxmemory-policy")).toContain("allkeys-lru");
     await hibernate({ options: { password: "secret", maxMemoryPolicy: "noeviction" } });
     expect(await http("CONFIG", "GET", "maxmemory-policy")).toContain("noeviction");

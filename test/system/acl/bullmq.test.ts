@@ -24,7 +24,7 @@ it.for([
   const { Queue, Worker, QueueEvents } = loadPackage(context, "bullmq");
   const ticketKeysFile = join(testDirectory(), "secret");
   writeFileSync(ticketKeysFile, SECRET);
-  const node = (await MODES[mode]({ ticketKeysFile, requirepass: "root" })).at(-1)!;
+  const node = (await MODES[mode]({ ticketKeys: ticketKeysFile, requirepass: "root" })).at(-1)!;
   const admin = connect(node, "default", "root").send;
   expect(await admin("ACL SETUSER jobs on >pw ~bull:* +@all -@admin")).toBe("OK");
   const login =

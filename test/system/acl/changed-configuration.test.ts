@@ -71,7 +71,7 @@ describe.each(Object.entries(STORAGES))("%s", (_, storageIn) => {
   it("applies only the users that were edited in the ACL file", async () => {
     const root = testDirectory();
     const aclFile = join(root, "users.acl");
-    const restart = restarter({ ...storageIn(root), aclFile });
+    const restart = restarter({ ...storageIn(root), aclfile: aclFile });
     const all = ["ann:a", "bob:b", "cy:c", "cy:new", "dan:d", "eve:e"];
     writeFileSync(aclFile, "user default off\nuser ann on >a\nuser bob on >b\nuser cy on >c");
     let node = await restart();
@@ -177,7 +177,7 @@ describe("a cluster", () => {
     writeFileSync(aclFile, "user ann on >a\nuser bob on >b");
     const { nodes, restart, onAll } = await startCluster({
       strict: "all",
-      aclFile,
+      aclfile: aclFile,
       requirepass: "old",
     });
     const logins = (node: Node) => valid(node, "old", "new", "later", "ann:a", "bob:b", "cy:c");

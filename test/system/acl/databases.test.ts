@@ -4,7 +4,7 @@ import { connect, MODES } from "./nodes.ts";
 
 describe.each(["a strict cluster", "a sharded ring"] as const)("on %s", (mode) => {
   it("a binding holds in pipelines, scripts, notifications and invalidations", async () => {
-    const nodes = await MODES[mode]({ keyspaceEvents: "KEA" });
+    const nodes = await MODES[mode]({ notifyKeyspaceEvents: "KEA" });
     const admin = connect(nodes[0]!).send;
     await admin("ACL SETUSER u on >pw ~* &* +@all db=1 (~public:* +@read +select db=2)");
     await admin("CONFIG SET notify-keyspace-events KEA");

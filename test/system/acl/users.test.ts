@@ -115,7 +115,7 @@ describe("a cluster", () => {
     );
     const member = await threeMembers({ requestTimeoutMs: 1000 });
     const start = (at: number) =>
-      member(at, { dataFolder: join(root, `m${at}`), ...(at === 2 && { aclFile }) });
+      member(at, { data: join(root, `m${at}`), ...(at === 2 && { aclfile: aclFile }) });
     const nodes = await startAll(start);
     const login = (at: number, line: string) => connect(nodes[at]!).send(`AUTH ${line}`);
     await expect.poll(() => login(0, "old pw")).toBe("OK");
@@ -148,7 +148,7 @@ describe("a cluster", () => {
   ])("runs no command in %s that a member accepted before it knew of users", async (_, options) => {
     const root = folder();
     const member = await threeMembers({ ...options, requestTimeoutMs: 30_000 });
-    const start = (at: number) => member(at, at < 2 ? { dataFolder: join(root, `m${at}`) } : {});
+    const start = (at: number) => member(at, at < 2 ? { data: join(root, `m${at}`) } : {});
     const nodes = await startAll(start);
     const { send } = connect(nodes[0]!);
     expect(await send("ACL SETUSER admin on >root ~* +@all")).toBe("OK");
@@ -178,7 +178,7 @@ describe("a cluster", () => {
   it("does not bring back a deleted user after a member restarts without data", async () => {
     const root = folder();
     const member = await threeMembers({ requestTimeoutMs: 1000 });
-    const start = (at: number) => member(at, at === 1 ? {} : { dataFolder: join(root, `m${at}`) });
+    const start = (at: number) => member(at, at === 1 ? {} : { data: join(root, `m${at}`) });
     const nodes = await startAll(start);
     const send = (at: number, line: string) => connect(nodes[at]!).send(line);
     expect(await send(0, "ACL SETUSER bob on >pw")).toBe("OK");
@@ -234,9 +234,9 @@ describe("a cluster", () => {
 describe("a standalone node", () => {
   it("stores its users, and reads the ACL file again only after it was edited", async () => {
     const root = folder();
-    const options = { dataFolder: join(root, "data"), aclFile: join(root, "users.acl") };
+    const options = { data: join(root, "data"), aclfile: join(root, "users.acl") };
     writeFileSync(
-      options.aclFile,
+      options.aclfile,
       "\ufeff# users\r\n\r\n  USER ann\tON >pw ~* +GET \r\nuser bob\r\n",
     );
     const usersAfter = async (...lines: string[]) => {
@@ -248,20 +248,20 @@ describe("a standalone node", () => {
       return users;
     };
     expect(await usersAfter("ACL SAVE", "ACL DELUSER bob")).toEqual(["ann", "default"]);
-    expect(readFileSync(options.aclFile, "utf8")).toMatch(/^user ann on \S+ #\w{64} ~\* .*\+get\n/);
+    expect(readFileSync(options.aclfile, "utf8")).toMatch(/^user ann on \S+ #\w{64} ~\* .*\+get\n/);
     expect(await usersAfter()).toEqual(["ann", "default"]);
     expect(await usersAfter("ACL LOAD")).toEqual(["ann", "bob", "default"]);
-    writeFileSync(options.aclFile, "user cy");
+    writeFileSync(options.aclfile, "user cy");
     expect(await usersAfter()).toEqual(["cy", "default"]);
-    await expect(
-      startOne({ dataFolder: options.dataFolder, memcachedListen: "127.0.0.1:0" }),
-    ).rejects.toThrow(/ACL users are defined/);
+    await expect(startOne({ data: options.data, memcachedListen: "127.0.0.1:0" })).rejects.toThrow(
+      /ACL users are defined/,
+    );
   });
 
   it("changes nothing for an invalid ACL file, and names the line", async () => {
     const aclFile = join(folder(), "users.acl");
     writeFileSync(aclFile, "user ann");
-    const { send } = connect(await startOne({ aclFile }));
+    const { send } = connect(await startOne({ aclfile: aclFile }));
     writeFileSync(aclFile, "user\u00a0bob\u00a0on");
     expect(await send("ACL LOAD")).toMatch(/users.acl:1: .*no-break spaces/);
     writeFileSync(aclFile, "user bob on +get\u00a0+set");

@@ -239,7 +239,7 @@ it.each(["TLS", "WebSockets"])("reaches an instance whose links use %s", async (
     bootstrap: { claim: () => true },
     logLevel: "error",
     ...(kind === "TLS"
-      ? { peerTlsCertFile: cert, peerTlsKeyFile: key, peerTlsCaFile: authority.file }
+      ? { peerTlsCertFile: cert, peerTlsKeyFile: key, peerTlsCaCertFile: authority.file }
       : { peerTransport: "websocket" }),
   });
   try {

@@ -7,7 +7,7 @@ import { ELECTION, freePorts } from "../helpers/cluster-harness.ts";
 import { takeImage } from "../helpers/directory-images.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
-const RING = { ...ELECTION, strictDatabases: "1", repairSettleMs: 4000, maxStampAheadMs: 1000 };
+const RING = { ...ELECTION, strict: "1", repairSettleMs: 4000, maxStampAheadMs: 1000 };
 
 // Only Linux routes all of 127.0.0.0/8 without configuration.
 it.runIf(process.platform === "linux")(

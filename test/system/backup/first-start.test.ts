@@ -48,7 +48,7 @@ async function start(dir: string, files: RedisFiles = {}, options: CreateNodeOpt
   const ignore = () => {};
   const node = await createNode({
     listen: `${HOST}:0`,
-    dataFolder: join(dir, "ringlet"),
+    data: join(dir, "ringlet"),
     redisFiles: { dir, save: false, ...files },
     log: { debug: ignore, info: ignore, warn: (line) => void warnings.push(line), error: ignore },
     ...options,
@@ -127,7 +127,7 @@ describe("the first start", () => {
       const before = fingerprintOf(dir);
       expect(logged).not.toEqual(saved);
       for (const appendonly of [true, false]) {
-        const options = { dataFolder: join(dir, `ringlet-${appendonly}`), password: "secret" };
+        const options = { data: join(dir, `ringlet-${appendonly}`), password: "secret" };
         for (const _ of ["first", "second"]) {
           const node = await start(dir, { appendonly }, options);
           expect(await contentsOf(node)).toEqual(appendonly ? logged : saved);
@@ -186,7 +186,7 @@ describe("the first start", () => {
 
   it("imports into the strict databases of a standalone node", async () => {
     const dir = await withDump(["RPUSH list a b"]);
-    const options = { strictDatabases: "all", fsync: "no" } as const;
+    const options = { strict: "all", fsync: "no" } as const;
     expect((await startOnce(dir, {}, options)).keys).toEqual(["list"]);
     rmSync(join(dir, "dump.rdb"));
     expect((await startOnce(dir, {}, options)).keys).toEqual(["list"]);
@@ -216,7 +216,7 @@ describe("a directory with the files of several servers", () => {
       code: "REDIS_FILES_MISMATCH",
       message: expect.stringMatching(/6379\.rdb.*6380\.rdb.*--data/),
     });
-    const own = { dataFolder: join(dir, "ringlet-6380") };
+    const own = { data: join(dir, "ringlet-6380") };
     expect((await startOnce(dir, { dbfilename: "6380.rdb" }, own)).keys).toEqual(["b"]);
     // Other changes to the names select the same file, or none.
     for (const names of [{ dbfilename: "6379.rdb", appendfilename: "log" }, {}]) {
@@ -335,7 +335,7 @@ describe("a later start", () => {
   it("imports every time without persistence, as Redis does", async () => {
     const dir = await withDump(["SET a 1"]);
     for (const _ of ["first", "second"]) {
-      expect(await startOnce(dir, {}, { dataFolder: false })).toEqual({
+      expect(await startOnce(dir, {}, { data: false })).toEqual({
         keys: ["a"],
         warnings: [],
       });

@@ -82,7 +82,7 @@ it("each database is checked if only some are strict, through any member", async
 });
 
 it("a key, a value or an element that is too long is refused", async () => {
-  const node = await startStandalone({ maxBulkBytes: 1024 * 1024 });
+  const node = await startStandalone({ protoMaxBulkLen: 1024 * 1024 });
   const long = "x".repeat(1024 * 1024 + 1);
   for (const line of [`SET ${long} 1`, `SET z ${long}`, `RPUSH z a ${long}`]) {
     await expect(importInto(node, fileOf(logOf("SET a 1", line)))).rejects.toThrow(

@@ -125,7 +125,7 @@ it("the error names the key and the remedy before a ring has switched", async ()
 });
 
 it("the error names the key and the remedy if a node does not send parts", async () => {
-  const node = await startStandalone({ outputLimitBytes: 1024 * 1024 });
+  const node = await startStandalone({ outputLimit: 1024 * 1024 });
   await node.client.rpush("list", ...Array.from({ length: 1500 }, (_, at) => noise(at, 1000)));
   await runLines(node, "ACL SETUSER default -dumppart");
   await expect(copyOf(node)).rejects.toThrow(

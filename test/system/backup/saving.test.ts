@@ -187,7 +187,7 @@ describe("the RDB file", () => {
 
   it("has the writes of the transaction that BGSAVE is in", async () => {
     const dir = temporaryFolder();
-    const server = await start(dir, { strictDatabases: "all", fsync: "no" });
+    const server = await start(dir, { strict: "all", fsync: "no" });
     await server.client.multi().set("a", 1).bgsave().exec();
     await until(() => isSaved(server));
     const copy = temporaryFolder();
@@ -224,7 +224,7 @@ describe("the RDB file", () => {
     ["a standalone node", {}],
     ["a node without persistence", { appendonly: false, save: "" }],
     // A slow fsync would delay the first transaction until the save has copied all keys.
-    ["strict databases", { strictDatabases: "all", fsync: "no" }],
+    ["strict databases", { strict: "all", fsync: "no" }],
   ] as const)("is one point in time in %s", async ([, options], context) => {
     const dir = temporaryFolder();
     const server = await start(dir, options);

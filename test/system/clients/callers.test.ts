@@ -14,6 +14,7 @@ import {
   type TestContext,
 } from "vitest";
 import { WebSocket } from "ws";
+import { asOptions } from "../../../src/base/settings/setting-options.ts";
 import type { NodeClient } from "../../../src/client/node-client.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
@@ -56,7 +57,12 @@ const CLIENTS: Readonly<Record<string, (node: Node) => Caller | Promise<Caller>>
 describe.each(Object.keys(CLIENTS))("callers of %s", (kind) => {
   let node: Node;
   beforeAll(async () => {
-    node = await createNode({ listen: free, webListen: free, password: "secret", ...SETTINGS });
+    node = await createNode({
+      listen: free,
+      webListen: free,
+      password: "secret",
+      ...asOptions(SETTINGS),
+    });
   });
   afterAll(() => node.close());
 
@@ -199,7 +205,7 @@ describe("with a Redis backend", () => {
 });
 
 it("an HTTP transaction runs no command if one of its commands is invalid", async () => {
-  const node = await createNode({ listen: free, webListen: free, ...SETTINGS });
+  const node = await createNode({ listen: free, webListen: free, ...asOptions(SETTINGS) });
   onTestFinished(() => node.close());
   const post = (value: string) =>
     fetch(`http://127.0.0.1:${node.webAddress!.port}/multi-exec`, {

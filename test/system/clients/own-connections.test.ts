@@ -37,7 +37,7 @@ it.for(["createNode", "joinCluster"] as const)(
   "closes a connection of %s() only by its ID",
   async (start) => {
     const port = await freePort();
-    const limits = { maxClients: 1, idleTimeoutSeconds: 1 };
+    const limits = { maxclients: 1, timeout: 1 };
     const node = await built[start]({
       listen: `${HOST}:${port}`,
       data: temporaryFolder(),

@@ -122,7 +122,7 @@ describe.each(["standalone", "strict", "ring"] as const)("slow commands, %s", (m
 });
 
 describe.each(["leader", "follower"])("large replies on a strict %s", (role) => {
-  const connect = useMode("strict", { outputLimitBytes: 4 * MIB, inFlightBudgetBytes: 8 * MIB });
+  const connect = useMode("strict", { outputLimit: 4 * MIB, inFlightBudget: 8 * MIB });
   const GET: Command = ["GET", "big"];
 
   it.each<[string, Command[], Command]>([

@@ -14,7 +14,7 @@ const ANY_LIMIT = /its reply is longer than \d+ bytes/;
 const times = (count: number, word: string): string[] => Array(count).fill(word);
 
 describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
-  const connect = useMode(mode, { outputLimitBytes: LIMIT });
+  const connect = useMode(mode, { outputLimit: LIMIT });
 
   it("refuses a reply above the limit, and sends one below it", async () => {
     const client = connect(1);

@@ -23,7 +23,7 @@ async function startRing(...args: Parameters<typeof InProcessRing.start>) {
 async function startPersistentRing() {
   const folder = mkdtempSync(join(tmpdir(), "ringlet-ring-functions-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return await startRing(places(3), (i) => ({ dataFolder: join(folder, String(i)) }));
+  return await startRing(places(3), (i) => ({ data: join(folder, String(i)) }));
 }
 
 /** Waits until every member lists exactly these libraries. */

@@ -94,7 +94,7 @@ it("a gathered read with more than 64 MiB of inputs is refused", async () => {
 
 it("every replica has the stored results after a restart", async () => {
   const folder = temporaryFolder();
-  const ring = await startRing(places(2), (i) => ({ dataFolder: join(folder, String(i)) }));
+  const ring = await startRing(places(2), (i) => ({ data: join(folder, String(i)) }));
   const replies = await ring.send(1, ...(await largeWrites(ring)), [
     "RENAME",
     "{k}list",

@@ -11,7 +11,7 @@ export function startMember(ports: readonly number[], i: number, dataFolder = ""
     orInMemory({
       ...ELECTION,
       listen: { host: GROUP_HOST, port: 0 },
-      dataFolder,
+      data: dataFolder,
       groupSnapshotEntries: 100,
       cluster: {
         name: "group",

@@ -219,7 +219,7 @@ it("a group admits only members with valid tickets", async () => {
 it("a named group is usable from edge nodes, and survives a restart with a data directory", async () => {
   const folder = mkdtempSync(join(tmpdir(), "ringlet-groups-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const options = { listen: free, webListen: free, dataFolder: folder };
+  const options = { listen: free, webListen: free, data: folder };
   const cell = cellIn({ name: "jobs", voters: 1, timeoutMs: 9000 });
   for (const value of [1, 2]) {
     const node = await createNode(options);

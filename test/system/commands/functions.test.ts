@@ -18,7 +18,7 @@ it("a node keeps its functions across a restart", async () => {
   const dataFolder = mkdtempSync(join(tmpdir(), "ringlet-functions-"));
   onTestFinished(() => rmSync(dataFolder, { recursive: true, force: true }));
   const run = async (...commands: string[][]) => {
-    const node = await createNode({ listen: "127.0.0.1:0", dataFolder });
+    const node = await createNode({ listen: "127.0.0.1:0", data: dataFolder });
     try {
       const replies: unknown[] = [];
       for (const command of commands) {

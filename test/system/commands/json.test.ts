@@ -5,7 +5,7 @@ import { until } from "../helpers/until.ts";
 
 describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
   const quorums = { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const;
-  const connect = useMode(mode, { keyspaceEvents: "Kd", ...quorums });
+  const connect = useMode(mode, { notifyKeyspaceEvents: "Kd", ...quorums });
 
   it("loses no update when clients of all members change one document", async () => {
     const clients = [0, 1, 2].map(connect);

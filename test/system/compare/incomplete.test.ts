@@ -141,7 +141,7 @@ it("gives each side its own TLS files", async () => {
   for (const side of ["a", "b"]) {
     const authority = new Authority(testDirectory(), side);
     const { cert, key } = authority.issue("node");
-    const files = { tlsCertFile: cert, tlsKeyFile: key, tlsCaFile: authority.file };
+    const files = { tlsCertFile: cert, tlsKeyFile: key, tlsCaCertFile: authority.file };
     const node = await createNode({ listen: `${HOST}:0`, ...files });
     onTestFinished(() => node.close());
     const own = [`--${side}-cacert`, authority.file, `--${side}-cert`, cert, `--${side}-key`, key];

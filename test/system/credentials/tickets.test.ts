@@ -31,7 +31,7 @@ const ticketFor = (seconds: number, claims: object = { ringlet }) =>
 beforeAll(async () => {
   issuer = await issuerOf("EdDSA");
   writeFileSync(keys, JSON.stringify({ keys: [issuer.jwk] }));
-  node = await createNode({ ticketKeysFile: keys, listen: free, webListen: free });
+  node = await createNode({ ticketKeys: keys, listen: free, webListen: free });
 });
 
 afterAll(async () => {
@@ -176,7 +176,7 @@ it("a node with the same secret accepts a ticket from examples/ticket.mjs", asyn
   writeFileSync(file, `${"0123456789abcdef".repeat(4)}\n`);
   const example = fileURLToPath(new URL("../../../examples/ticket.mjs", import.meta.url));
   const password = execFileSync(process.execPath, [example, file], { encoding: "utf8" }).trim();
-  const served = await createNode({ ticketKeysFile: file, listen: free });
+  const served = await createNode({ ticketKeys: file, listen: free });
   onTestFinished(() => served.close());
   const client = new Redis({ port: served.address.port, password, enableReadyCheck: false });
   onTestFinished(() => client.disconnect());

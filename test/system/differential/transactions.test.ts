@@ -272,7 +272,7 @@ it.each([
   { commands: "XADD x * f v, XREADGROUP GROUP g c STREAMS x >", most: 40 },
   { commands: "LPUSH l a, BRPOP l 0", most: 150 },
 ])("shares Raft entries among 100 times $commands", async ({ commands, most }) => {
-  const [node] = await startNodes(1, { strict: "all", keyspaceEvents: "KEA" });
+  const [node] = await startNodes(1, { strict: "all", notifyKeyspaceEvents: "KEA" });
   const connect = () => RawClient.connect(node!.address);
   const [client, subscriber] = [await connect(), await connect()];
   onTestFinished(() => {

@@ -15,8 +15,8 @@ export function inMemory(args: readonly string[]): readonly string[] {
  * bucket or a directory with an empty value, which a node would refuse.
  */
 export function orInMemory<Options extends object>(options: Options): Options {
-  const { data, dataFolder, bucket, ...others } = options as Record<string, unknown>;
-  if (data || dataFolder) return options;
+  const { data, bucket, ...others } = options as Record<string, unknown>;
+  if (data) return options;
   const isConfigured = data !== false && Boolean(others.dir || others.confFile);
   return {
     ...others,

@@ -48,7 +48,7 @@ it("the keep-alive timeout follows httpKeepAliveSeconds", async () => {
 });
 
 it("idle HTTP connections are closed to admit new clients", async () => {
-  const node = await createNode({ listen: free, webListen: free, maxClients: 8 });
+  const node = await createNode({ listen: free, webListen: free, maxclients: 8 });
   const agent = new Agent({ keepAlive: true });
   onTestFinished(async () => {
     agent.destroy();

@@ -18,7 +18,7 @@ beforeAll(async () => {
     listen: free,
     webListen: free,
     statsListen: free,
-    inFlightBudgetBytes: BUDGET,
+    inFlightBudget: BUDGET,
   });
 });
 afterEach(async () => {

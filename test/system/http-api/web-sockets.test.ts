@@ -98,7 +98,7 @@ describe("a WebSocket's close frame reports", () => {
   });
 
   it("that there are too many clients", async () => {
-    const small = await startNode({ maxClients: 1 });
+    const small = await startNode({ maxclients: 1 });
     onTestFinished(() => small.close());
     const other = connect(small.address.port, "127.0.0.1");
     onTestFinished(() => void other.destroy());
@@ -110,7 +110,7 @@ describe("a WebSocket's close frame reports", () => {
   });
 
   it("that it was idle for too long", async () => {
-    const impatient = await startNode({ idleTimeoutSeconds: 1 });
+    const impatient = await startNode({ timeout: 1 });
     onTestFinished(() => impatient.close());
     expect(await closingOf(await openSocket(impatient))).toEqual([
       3008,
@@ -119,7 +119,7 @@ describe("a WebSocket's close frame reports", () => {
   });
 
   it("that it did not read its replies, once it reads again", async () => {
-    const strict = await startNode({ outputLimitBytes: MESSAGE_BYTES, stalledRequestMs: 100 });
+    const strict = await startNode({ outputLimit: MESSAGE_BYTES, stalledRequestMs: 100 });
     onTestFinished(() => strict.close());
     await strict.set("long", "x".repeat(1_000_000));
     const socket = await openSocket(strict);
@@ -208,7 +208,7 @@ describe("the node keeps serving", () => {
   });
 
   it("when incomplete messages exceed the in-flight budget", async () => {
-    const small = await startNode({ inFlightBudgetBytes: 1024 ** 2, stalledRequestMs: 100 });
+    const small = await startNode({ inFlightBudget: 1024 ** 2, stalledRequestMs: 100 });
     onTestFinished(() => small.close());
     const half = Buffer.from([0x82, 0xfe, 0xff, 0xff, 0, 0, 0, 0, ...Buffer.alloc(60_000)]);
     const sockets = await Promise.all(Array.from({ length: 40 }, () => openRaw(UPGRADE, small)));

@@ -238,7 +238,7 @@ it("the web listener speaks TLS, and refuses clients without a trusted certifica
     webListen: free,
     tlsCertFile: server.cert,
     tlsKeyFile: server.key,
-    tlsCaFile: authority.file,
+    tlsCaCertFile: authority.file,
   });
   onTestFinished(() => served.close());
   const secured = `wss://127.0.0.1:${served.webAddress!.port}`;

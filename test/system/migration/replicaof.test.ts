@@ -29,9 +29,7 @@ describe("REPLICAOF", () => {
     "follows %s under load and across a cut connection",
     async (name, context) => {
       const source = await startSource(context, name, "--repl-backlog-size", "100mb");
-      const node = await startStandalone(
-        name === "redis-8.8" ? { dataFolder: temporaryFolder() } : {},
-      );
+      const node = await startStandalone(name === "redis-8.8" ? { data: temporaryFolder() } : {});
       await node.client.set("replaced", "1");
       const proxy = await CuttableProxy.start(source.port);
       const stopLoad = startLoad(source, 11);

@@ -102,7 +102,7 @@ describe("the checks of the client port apply:", () => {
     const secret = "0123456789abcdef".repeat(4);
     const ticketKeysFile = join(testDirectory(), "secret");
     writeFileSync(ticketKeysFile, secret);
-    const { origin } = await start({ ticketKeysFile });
+    const { origin } = await start({ ticketKeys: ticketKeysFile });
     const credentials = await new SignJWT({ ringlet: { read: ["key"] } })
       .setProtectedHeader({ alg: "HS256" })
       .setExpirationTime("1h")
@@ -134,7 +134,7 @@ describe("the checks of the client port apply:", () => {
   it("TLS and client certificates", async () => {
     const authority = new Authority(testDirectory(), "ca");
     const pair = authority.issue("node");
-    const files = { tlsCertFile: pair.cert, tlsKeyFile: pair.key, tlsCaFile: authority.file };
+    const files = { tlsCertFile: pair.cert, tlsKeyFile: pair.key, tlsCaCertFile: authority.file };
     await expect(start(files)).rejects.toThrow("also set --stats-tls yes");
     const { origin, isUnchanged } = await start({ ...files, statsTls: true }, "https");
     const [ca, cert, key] = [authority.file, pair.cert, pair.key].map((file) => readFileSync(file));

@@ -21,10 +21,10 @@ async function start({ dataFolder, ports, index }) {
     seeds: ports.map((port, rack) => `${HOST}:${port}:rack${rack}:dc:0`),
     listen: { host: HOST, port: ports[index] },
   };
-  const settings = { groupSnapshotEntries: 100, diskReserveBytes: 1024 };
+  const settings = { groupSnapshotEntries: 100, diskReserve: 1024 };
   node = await createNode({
     listen: { host: HOST, port: 0 },
-    dataFolder,
+    data: dataFolder,
     cluster,
     log,
     ...settings,

@@ -23,7 +23,7 @@ async function oldFolder(): Promise<string> {
 }
 
 async function start(dataFolder: string): Promise<Node> {
-  const node = await createNode({ listen: { host: "127.0.0.1", port: 0 }, dataFolder });
+  const node = await createNode({ listen: { host: "127.0.0.1", port: 0 }, data: dataFolder });
   onTestFinished(() => node.close());
   return node;
 }

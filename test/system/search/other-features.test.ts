@@ -17,11 +17,11 @@ const run = (client: Redis, line: string) => client.call(...(line.split(" ") as 
 
 describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
   const connect = useMode(mode, {
-    keyspaceEvents: "Eg",
+    notifyKeyspaceEvents: "Eg",
     readConsistency: "dc_quorum",
     writeConsistency: "dc_quorum",
     requirepass: "secret",
-    ticketKeysFile,
+    ticketKeys: ticketKeysFile,
   });
 
   async function withTicket(ringlet: object): Promise<Redis> {

@@ -48,17 +48,17 @@ it("runs each write once across crashes, also after the log has been compacted",
 
 it("notices a server that has lost its data, or was restored from a backup", async () => {
   const [data, backup] = [newFolder(), newFolder()];
-  const options = { diskReserveBytes: 65_536 };
+  const options = { diskReserve: 65_536 };
   const device = new Device("key:");
   for (const number of [1, 2]) {
     if (number === 2) cpSync(data, backup, { recursive: true });
-    const node = await start({ ...options, dataFolder: data });
+    const node = await start({ ...options, data });
     await device.connect(node.address);
     await device.write(number, ["INCR", "key:n"]);
     await device.until(() => device.confirmed === number);
     await node.close();
   }
-  const restored = await start({ ...options, dataFolder: backup });
+  const restored = await start({ ...options, data: backup });
   expect(await device.connect(restored.address)).toMatch(/^NODEVICE the server has lost data/);
   expect(errorOf(await device.write(3, ["INCR", "key:n"]))).toMatch(/^NODEVICE/);
   expect(await device.connect((await start()).address)).toMatch(/^NODEVICE .* no record/);

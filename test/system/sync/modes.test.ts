@@ -32,7 +32,7 @@ describe.each(["standalone", "strict"])("%s", (mode) => {
   let other: Address;
 
   beforeAll(async () => {
-    const options = { ticketKeysFile, offlineDevices: 3 };
+    const options = { ticketKeys: ticketKeysFile, offlineDevices: 3 };
     nodes = await (mode === "strict"
       ? startNodes(3, { ...options, strict: "all" })
       : startNodes(1, options));

@@ -32,9 +32,9 @@ const start = (index) =>
     log,
     data: join(folder, String(index)),
     fsync: "always",
-    diskReserveBytes: 1024,
+    diskReserve: 1024,
     requestTimeoutMs: 500,
-    ...(mode === "strict" && { strictDatabases: "all" }),
+    ...(mode === "strict" && { strict: "all" }),
     cluster:
       mode !== "ring"
         ? undefined

@@ -43,7 +43,7 @@ function watchLoading(): readonly number[] {
 test.each([
   ["a standalone node", {}],
   ["a ring member", { cluster: { listen: "127.0.0.1:0", tokens: "0" } }],
-  ["strict databases", { strictDatabases: "0", rewriteMinBytes: 2 ** 20 }],
+  ["strict databases", { strict: "0", rewriteMinBytes: 2 ** 20 }],
 ])("the data of %s loads over many turns of the event loop", async (_, mode) => {
   const data = mkdtempSync(join(tmpdir(), "ringlet-"));
   onTestFinished(() => rmSync(data, { recursive: true, force: true }));
@@ -55,7 +55,7 @@ test.each([
   };
   const first = await open();
   for (let key = 0; key < KEYS; key++) await first.set(`${key}`, VALUE);
-  if ("strictDatabases" in mode) {
+  if ("strict" in mode) {
     await expect
       .poll(() => strictFiles(readdirSync(data)).map(({ kind }) => kind))
       .toContain("state");

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import type { Setting } from "../../../src/base/settings/setting.ts";
-import { properName } from "../../../src/base/settings/setting-options.ts";
 import {
+  optionFor,
   SETTINGS,
   type SettingName,
   settingNames,
@@ -27,7 +27,7 @@ import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 /** Returns an option with a valid value other than the default. */
 function sampleOf(name: SettingName): object {
   const setting: Setting = SETTINGS[name];
-  const option = (value: unknown) => ({ [properName(name)]: value });
+  const option = (value: unknown) => ({ [optionFor(name)]: value });
   // In an object, the option ticketKeys holds the keys themselves.
   if (name === "ticketKeysFile") return { ticketKeysFile: "keys.json" };
   if (name === "peerTransport") return option("tcp");

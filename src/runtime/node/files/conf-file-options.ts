@@ -6,7 +6,7 @@ import { addressOrFalse, text } from "../../../base/options/readers.ts";
 import { optionOf } from "../../../base/settings/flag.ts";
 import { confKeyOf, formatSetting } from "../../../base/settings/setting.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
-import { SETTING_OF } from "../../../base/settings/setting-options.ts";
+import { asOptions, SETTING_OF } from "../../../base/settings/setting-options.ts";
 import { SETTINGS } from "../../../base/settings/setting-table.ts";
 import { advertisedHost } from "../../../conf/advertised-host.ts";
 import { LISTENER_READERS, peerHostOf } from "../../../conf/client-listeners.ts";
@@ -63,8 +63,8 @@ export function readWithConfFile(options: object): NodeOptions {
   const overridden = new Set<unknown>(Object.keys(given).map((name) => SETTING_OF.get(name)));
   const read = readNodeOptions(
     {
-      ...Object.fromEntries(
-        Object.entries(conf.settings).filter(([name]) => !overridden.has(name)),
+      ...asOptions(
+        Object.fromEntries(Object.entries(conf.settings).filter(([name]) => !overridden.has(name))),
       ),
       logLevel: conf.logLevel,
       redisFiles: conf.redisFiles,

@@ -30,7 +30,7 @@ export async function loadMemberTickets(
   if (ticket === "" && keys === "") return undefined;
   if (ticket === "" || keys === "") {
     throw new SettingError(
-      ticket === "" ? "groupTicketFile" : "groupTicketKeysFile",
+      ticket === "" ? "groupTicket" : "groupTicketKeys",
       "members both present and verify tickets: set both --group-ticket and --group-ticket-keys",
     );
   }

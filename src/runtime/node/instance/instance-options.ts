@@ -2,6 +2,7 @@
 import { type OptionReader, readOptions, wrongOption } from "../../../base/options/options.ts";
 import { callable, text, wholeNumber } from "../../../base/options/readers.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
+import { KEY_NAMES } from "../../../base/settings/setting-options.ts";
 import { MAX_EXPECTED, REPLACE_AFTER_MS } from "../../../conf/cluster-settings.ts";
 import { type ClusterOptions, DEFAULT_PEER_PORT } from "../../../ring/placement/cluster-options.ts";
 import { MIN_SECRET_LENGTH } from "../../../ring/placement/topology.ts";
@@ -175,7 +176,7 @@ const READERS = {
   backend: unsupported("run proxy mode with fixed members"),
 };
 
-const NAMING = { hint: "see docs/cluster/autopilot.md for the options" };
+const NAMING = { alsoCalled: KEY_NAMES, hint: "see docs/cluster/autopilot.md for the options" };
 const NOT_FORWARDED = [
   "memcachedListen",
   "gossipJsonListen",

@@ -11,7 +11,11 @@ import {
 } from "../../../base/options/readers.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
 import { SETTING_READERS } from "../../../base/settings/setting-options.ts";
-import type { SettingName, SettingValues } from "../../../base/settings/setting-table.ts";
+import {
+  optionFor,
+  type SettingName,
+  type SettingValues,
+} from "../../../base/settings/setting-table.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import type { EntropyCipher } from "../../../codec/entropy-format.ts";
 import { readSendAddress } from "../../../native-snapshot/addresses.ts";
@@ -197,7 +201,8 @@ const SETTING_OF = {
   maxConnections: "entropyMaxConnections",
 } as const satisfies Readonly<Record<string, SettingName>>;
 
-const setting = (option: keyof typeof SETTING_OF) => SETTING_READERS[SETTING_OF[option]]!;
+const setting = (option: keyof typeof SETTING_OF) =>
+  SETTING_READERS[optionFor(SETTING_OF[option])]!;
 
 const COMMON_READERS = {
   key: material,

@@ -13,7 +13,11 @@ import { clientMaker } from "../../../../src/runtime/web/client.ts";
 import { freePorts } from "../../../system/helpers/cluster-harness.ts";
 import { orInMemory } from "../../../system/helpers/in-memory.ts";
 
-const COMMON: CreateNodeOptions = { listen: false, webListen: "127.0.0.1:0", maxBulkBytes: "1mb" };
+const COMMON: CreateNodeOptions = {
+  listen: false,
+  webListen: "127.0.0.1:0",
+  protoMaxBulkLen: "1mb",
+};
 
 async function startMembers(options: CreateNodeOptions): Promise<Node[]> {
   const ports = await freePorts(3);

@@ -5,7 +5,7 @@ import { optionOf } from "../../../../src/base/settings/flag.ts";
 import type { Setting } from "../../../../src/base/settings/setting.ts";
 import { SettingError } from "../../../../src/base/settings/setting-error.ts";
 import { SETTING_OF } from "../../../../src/base/settings/setting-options.ts";
-import { SETTINGS, settingNames } from "../../../../src/base/settings/setting-table.ts";
+import { optionFor, SETTINGS, settingNames } from "../../../../src/base/settings/setting-table.ts";
 import { FLAGS } from "../../../../src/cli/arguments/flags.ts";
 import { REDIS_FLAGS } from "../../../../src/cli/serve/redis-flags.ts";
 import { AUTOPILOT_FLAGS } from "../../../../src/conf/cluster-settings.ts";
@@ -51,16 +51,34 @@ describe("a node created by an application", () => {
     }
   });
 
-  it("accepts every setting by its own name and its flag name, without ambiguity", () => {
+  it("accepts every setting by the name of its flag", () => {
     for (const name of settingNames) {
       const { flag, default: value }: Setting = SETTINGS[name];
-      const names = flag === undefined ? [name] : [name, optionOf(flag)];
-      for (const option of names) {
-        expect([option, readNodeOptions({ [option]: value }).settings]).toEqual([
-          option,
-          { [name]: value },
-        ]);
-      }
+      const option = flag === undefined ? name : optionOf(flag);
+      expect(readNodeOptions({ [option]: value }).settings, option).toEqual({ [name]: value });
+    }
+  });
+
+  it("accepts a setting's key only if the manual shows it, and otherwise suggests the option", () => {
+    const others = settingNames.filter((name) => optionFor(name) !== name);
+    const accepted = others.filter((name) => SETTING_OF.has(name));
+    expect(accepted.toSorted()).toEqual([
+      "busyReplyMs",
+      "ceilingBytes",
+      "changesBufferBytes",
+      "entropyStreamBytes",
+      "groupElectionMs",
+      "maxLinkQueueBytes",
+      "maxMemoryBytes",
+      "maxMemoryPolicy",
+      "password",
+      "rewriteMinBytes",
+      "scriptMemoryBytes",
+    ]);
+    for (const name of others) {
+      const options = { [name]: SETTINGS[name].default };
+      if (accepted.includes(name)) expect(readNodeOptions(options).settings).toEqual(options);
+      else expect(refusal(options)).toBe(`${name}: unknown option: use ${optionFor(name)}`);
     }
   });
 
@@ -234,11 +252,11 @@ describe("the error for invalid options", () => {
     [{ password: 1234 }, "password: expected a string, not a number"],
     [{ requirepass: null }, "requirepass: expected a string, not null"],
     [{ maxclients: "10" }, "maxclients: expected a whole number from 1 to 1000000, not a string"],
-    [{ maxClients: 0 }, "maxClients: expected a whole number from 1 to 1000000, not 0"],
-    [{ maxClients: 1.5 }, "maxClients: expected a whole number from 1 to 1000000, not 1.5"],
+    [{ maxclients: 0 }, "maxclients: expected a whole number from 1 to 1000000, not 0"],
+    [{ maxclients: 1.5 }, "maxclients: expected a whole number from 1 to 1000000, not 1.5"],
     [
-      { maxBulkBytes: "1gb" },
-      'maxBulkBytes: expected a size from 1048576 to 536870912 bytes, not "1gb"',
+      { protoMaxBulkLen: "1gb" },
+      'protoMaxBulkLen: expected a size from 1048576 to 536870912 bytes, not "1gb"',
     ],
     [
       { maxmemory: "lots" },

@@ -4,7 +4,9 @@ import { readObjectOptions } from "../../../../src/runtime/workers/object-option
 
 it.each([
   [{ strict: "all" }, /^strict: a Durable Object has no strict databases/],
-  [{ strictDatabases: "0,1" }, /^strict: a Durable Object has no strict databases/],
+  [{ strict: "0,1" }, /^strict: a Durable Object has no strict databases/],
+  [{ data: "folder" }, /^data: a Durable Object has no files/],
+  [{ maxBulkBytes: "1mb" }, /^maxBulkBytes: unknown option: use protoMaxBulkLen$/],
   [{ tlsCertFile: "cert.pem" }, /a Durable Object has no files/],
   [{ token: "secret" }, /^token: unknown option: use password$/],
 ])("%o is refused", (options, message) => {

@@ -23,7 +23,7 @@ function newFolder(): string {
 }
 
 const start = (data: string, options?: CreateNodeOptions) =>
-  createNode({ listen: false, log: SILENT, diskReserveBytes: 4096, data, ...options });
+  createNode({ listen: false, log: SILENT, diskReserve: 4096, data, ...options });
 
 async function usersIn(data: string, options?: CreateNodeOptions) {
   await using node = await start(data, options);

@@ -48,7 +48,7 @@ async function startNode(options: CreateNodeOptions) {
 describe("a node", () => {
   it.each([
     ["standalone", {}, "changes-", RECORDS_FILE],
-    ["strict", { strictDatabases: "all" }, "strict-log-", RECORDS_FILE],
+    ["strict", { strict: "all" }, "strict-log-", RECORDS_FILE],
     ["ring", { cluster: { rack: "r", tokens: "0", listen: "127.0.0.1:0" } }, "changes-", LMDB_FILE],
   ])(
     "with --fsync always syncs a write to a %s database before it replies",
