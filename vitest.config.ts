@@ -59,7 +59,11 @@ const HAS_FEW_DESCRIPTORS = process.report.getReport().userLimits?.open_files.so
  * Otherwise they import the sources, so that a unit test can run after a change without a build.
  * The sources also need fewer file descriptors.
  */
-const USES_COMPILED = parts.every(isFresh) && !HAS_FEW_DESCRIPTORS;
+const STALE = parts.filter((part) => !isFresh(part, { isChecked: false, isServerOnly: true }));
+const USES_COMPILED = STALE.every(({ isForTests }) => isForTests) && !HAS_FEW_DESCRIPTORS;
+/** The build for system tests omits the simulators. */
+const HAS_SIMULATORS = STALE.length === 0;
+const CACHE = USES_COMPILED ? (HAS_SIMULATORS ? "compiled" : "server") : "sources";
 
 const COMMON = {
   setupFiles: ["test/processor-time.ts", "test/setup.ts"],
@@ -122,7 +126,7 @@ export default defineConfig({
     // Caches transformed modules between runs.
     experimental: {
       fsModuleCache: true,
-      fsModuleCachePath: `build/vitest-cache/${USES_COMPILED ? "compiled" : "sources"}`,
+      fsModuleCachePath: `build/vitest-cache/${CACHE}`,
     },
     projects: [
       unitProject("unit-quick", QUICK_UNIT, [BREADTH]),
@@ -172,6 +176,9 @@ export default defineConfig({
         },
       },
       { test: { name: "soak", include: ["test/soak/**/*.test.ts"], testTimeout: 21_600_000 } },
-    ].map((project) => ({ ...project, plugins: USES_COMPILED ? [compiledSources] : [] })),
+    ].map((project) => ({
+      ...project,
+      plugins: USES_COMPILED ? [compiledSources(HAS_SIMULATORS)] : [],
+    })),
   },
 });

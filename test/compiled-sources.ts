@@ -6,17 +6,16 @@ import type { Plugin } from "vitest/config";
 
 const ROOT = resolve(import.meta.dirname, "..");
 
-const COMPILED = { src: "dist", "test/sim": "build/sim" };
-
-export const compiledSources: Plugin = {
+export const compiledSources = (hasSimulators: boolean): Plugin => ({
   name: "compiled-sources",
   enforce: "pre",
   resolveId(specifier, importer) {
     if (importer === undefined || !/^\..*\.tsx?$/.test(specifier)) return;
-    for (const [sources, compiled] of Object.entries(COMPILED)) {
+    const folders = { src: "dist", ...(hasSimulators && { "test/sim": "build/sim" }) };
+    for (const [sources, compiled] of Object.entries(folders)) {
       const path = relative(join(ROOT, sources), resolve(dirname(importer), specifier));
       if (path.startsWith("..")) continue;
       return join(ROOT, compiled, path.replace(/\.tsx?$/, ".js")).replaceAll("\\", "/");
     }
   },
-};
+});

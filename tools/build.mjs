@@ -33,8 +33,11 @@ export const root = fileURLToPath(new URL("..", import.meta.url));
 /** Bun's entry point. bin/bun.ts explains why it is not in dist/. */
 export const BUN_ENTRY = "bin/bun.js";
 
-/** Ends the stamp of a part that was built without type checks. */
-const UNCHECKED = " unchecked";
+/** The endings of the stamp of dist/, from the complete build to the smallest. */
+const ENDINGS = ["", " unchecked", " server"];
+
+const levelOf = ({ isChecked = true, isServerOnly = false }) =>
+  isChecked ? 0 : isServerOnly ? 2 : 1;
 
 const modules = [
   "codec",
@@ -75,13 +78,15 @@ export const parts = stages.flat();
 
 /**
  * Returns true if the part's outputs exist and were built from the current sources. With
- * `isChecked: false`, a build without type checks, declarations and source maps is enough.
+ * `isChecked: false`, a build without type checks, declarations and source maps is enough. With
+ * `isServerOnly` as well, so is a build without the bundles that a server does not load.
  */
-export function isFresh(part, { isChecked = true } = {}) {
+export function isFresh(part, options = {}) {
   if (!part.outputs.every((file) => existsSync(join(root, file)))) return false;
   try {
     const stamp = readFileSync(stampFile(part), "utf8");
-    return (isChecked ? stamp : stamp.replace(UNCHECKED, "")) === contentHash(part);
+    const hash = contentHash(part);
+    return ENDINGS.slice(0, levelOf(options) + 1).some((ending) => stamp === hash + ending);
   } catch {
     return false;
   }
@@ -89,11 +94,11 @@ export function isFresh(part, { isChecked = true } = {}) {
 
 /**
  * Builds one part and records a hash of its sources. Throws ToolError with the compiler's output.
- * See isFresh() for the option.
+ * See isFresh() for the options.
  */
-export function build(part, { isChecked = true } = {}) {
-  const suffix = part.hasChecks && !isChecked ? UNCHECKED : "";
-  return stamping([part], () => part.make({ isChecked }), suffix);
+export function build(part, options = {}) {
+  const suffix = part.hasChecks ? ENDINGS[levelOf(options)] : "";
+  return stamping([part], () => part.make(options), suffix);
 }
 
 /**
@@ -268,7 +273,7 @@ function distPart() {
       "tools/notices.mjs",
       ...files.map((file) => `build/${file}`),
     ],
-    async make({ isChecked }) {
+    async make({ isChecked = true, isServerOnly = false }) {
       await compile(root, { isChecked });
       for (const file of files) copyWhole(`build/${file}`, `dist/${file}`);
       await inlineModule("codec");
@@ -280,7 +285,7 @@ function distPart() {
       const { consoleAssets } = await import("./bundle-console.mjs");
       const { joinModules } = await import("./bundle.mjs");
       replaceModule("dist/doors/admin-http/console/assets.js", await consoleAssets());
-      await joinModules();
+      await joinModules({ isServerOnly });
       writeWhole(join(root, BUN_ENTRY), 'export * from "../dist/lib/node.js";\n');
     },
   };

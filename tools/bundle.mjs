@@ -81,11 +81,13 @@ const WASM_PREFIX = "\0wasm:";
 /**
  * Builds dist/lib/ and the CLI from the compiler's output. The code is not minified and has no
  * source maps, which would be twice its size. Stack traces show the original function names.
+ * `isServerOnly` omits the entry points that are bundled separately, and deletes their old files.
  */
-export async function joinModules() {
+export async function joinModules({ isServerOnly }) {
   // The CLI shares the library's chunks, which omit the --help texts.
   const help = await joined({ help: HELP }, [], []);
   const chunks = [...(await bundleLibrary()), ...help, ...(await joined(PROBE_THREAD, [], []))];
+  if (!isServerOnly) chunks.push(...(await separateBundles(chunks)));
   const codes = chunks.map((chunk) => chunk.code);
   const patterns = [...Object.values(OPTIONAL).map(importOf), BARE_IMPORT];
   for (const pattern of patterns) requireMatch(codes, pattern);
@@ -136,12 +138,22 @@ async function bundleLibrary() {
   };
   const code = await joined(entries, files, plugins);
   requireLibraryWithoutCli(code);
-  const chunks = [...code, await offlinePage(), await wsAsModule(), ...optionalImporters()];
-  chunks.push(...(await testClient("ioredis")), ...(await testClient("redis")));
-  chunks.push(await reactHook(), ...(await localDatabase()), await playgroundPage());
-  chunks.push(...(await replica()));
-  chunks.push(await workersClient(), workersOnNode(code));
-  return chunks;
+  return [...code, await wsAsModule(), ...optionalImporters()];
+}
+
+/** Returns the bundles for pages, test clients and clients of Workers. A server loads none of them. */
+async function separateBundles(library) {
+  return [
+    await offlinePage(),
+    ...(await testClient("ioredis")),
+    ...(await testClient("redis")),
+    await reactHook(),
+    ...(await localDatabase()),
+    await playgroundPage(),
+    ...(await replica()),
+    await workersClient(),
+    workersOnNode(library),
+  ];
 }
 
 /** Throws if the library can load the CLI's entry point, which would run it in the application. */

@@ -24,10 +24,14 @@ const installStamp = join(modules, ".ringlet-setup");
 /**
  * Installs and builds as needed, printing one line per step to stderr. Returns true if the checkout
  * is ready. Otherwise prints the error and returns false. With `isChecked: false`, builds only what
- * is needed to run Ringlet.
+ * is needed to run Ringlet. `scope` then narrows that further: "server" omits the bundles that a
+ * server does not load, and "modules" builds only the generated sources and the WebAssembly modules.
  */
-export async function setUp({ quiet, isChecked = true }) {
-  const isStale = (part) => (isChecked || !part.isForTests) && !isFresh(part, { isChecked });
+export async function setUp({ quiet, isChecked = true, scope = "package" }) {
+  const options = { isChecked, isServerOnly: scope === "server" };
+  const isNeeded = ({ name, isForTests }) =>
+    isForTests ? isChecked : name !== "dist" || scope !== "modules";
+  const isStale = (part) => isNeeded(part) && !isFresh(part, options);
   stopPnpmInstalls();
   if (isInstalled() && !parts.some(isStale)) {
     if (!quiet) say("everything is up to date");
@@ -56,7 +60,7 @@ export async function setUp({ quiet, isChecked = true }) {
       const stale = stage.filter(isStale);
       if (stale.length === 0) continue;
       const names = stale.map(({ name }) => name).join(", ");
-      await step(`building ${names}`, () => buildTogether(stale, { isChecked }));
+      await step(`building ${names}`, () => buildTogether(stale, options));
     }
     return true;
   } catch (error) {

@@ -34,13 +34,18 @@ it("the kernel's commands are build inputs of the kernel, but not of the codec",
   expect(inputsOf("codec").filter((file) => file.startsWith("assembly/kernel/"))).toEqual([]);
 });
 
-it("an unchecked build of dist/ serves a start, but not the tests or the package", async () => {
+it("a smaller build of dist/ never counts as a larger one", async () => {
   const dist = parts.find(({ name }) => name === "dist");
   const part = { ...dist, name: "test-of-stamps", inputs: ["LICENSE"], outputs: [], make() {} };
   onTestFinished(() => rmSync(`${root}build/stamps/${part.name}`));
-  const freshness = () => [isFresh(part, { isChecked: false }), isFresh(part)];
+  const server = { isChecked: false, isServerOnly: true };
+  const freshness = () => [server, { isChecked: false }, {}].map((each) => isFresh(part, each));
+  await build(part, server);
+  expect(freshness()).toEqual([true, false, false]);
   await build(part, { isChecked: false });
-  expect(freshness()).toEqual([true, false]);
+  expect(freshness()).toEqual([true, true, false]);
   await build(part);
-  expect(freshness()).toEqual([true, true]);
+  expect(freshness()).toEqual([true, true, true]);
+  part.inputs = ["README.md"];
+  expect(freshness()).toEqual([false, false, false]);
 });
