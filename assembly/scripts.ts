@@ -10,7 +10,7 @@ export { reportWork } from "./scripts/work";
 export { protect } from "./scripts/sealed";
 export { mayRunCommand, redisCall, redisPcall, setTarget } from "./scripts/call";
 export { changeCalls, setArea, wroteItself } from "./scripts/kernel-call";
-export { beginWrites, clearWrites, noteWrite, spoilWrites, writesAt, writesLength } from "./scripts/writes";
+export { beginWrites, clearWrites, noteWrite, writesAt, writesLength } from "./scripts/writes";
 export { loadString, missingGlobal, rawGet, rawSet, readOnly, setMetatable } from "./scripts/globals";
 export { pairs } from "./scripts/next";
 export {

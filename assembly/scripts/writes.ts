@@ -1,7 +1,6 @@
 // Records the writes of a script as RESP commands, so that the other members of a strict database
 // can apply them without running the script.
 
-import { NOTING } from "../generated/scripts";
 import { copyOver, noMemory } from "./buffers";
 import { free, malloc } from "./lua";
 import { writeInteger } from "./text";
@@ -11,13 +10,7 @@ import { writeInteger } from "./text";
 @external("host", "flushWrites")
 declare function flushWrites(): void;
 
-// Recording modes: off, one piece of limited size, or any number of pieces.
-const OFF: i32 = NOTING.off;
-const WHOLE: i32 = NOTING.whole;
-const STREAMED: i32 = NOTING.streamed;
-
-const WHOLE_BYTES: u32 = 1024 * 1024;
-/** The usual size of a streamed piece. A longer command is a piece of its own. */
+/** The usual size of a piece. A longer command is a piece of its own. */
 const PIECE_BYTES: u32 = 256 * 1024;
 /** Upper bound on the RESP header and line ending of one argument, in bytes. */
 const HEAD_BYTES: u32 = 16;
@@ -29,20 +22,12 @@ const LINE_END: u16 = 0x0a0d;
 let start: u32 = 0;
 let room: u32 = 0;
 let length: u32 = 0;
-let mode: i32 = OFF;
+let isRecording: bool = false;
 
-/** Starts recording for a new script. `chosen` is OFF, WHOLE or STREAMED. */
-export function beginWrites(chosen: i32): void {
-  mode = chosen;
+/** Prepares for a new script. */
+export function beginWrites(records: bool): void {
+  isRecording = records;
   length = 0;
-}
-
-/**
- * Abandons a WHOLE recording. The script has effects beyond its writes, so the other members must
- * run it themselves.
- */
-export function spoilWrites(): void {
-  if (mode == WHOLE) mode = OFF;
 }
 
 export function clearWrites(): void {
@@ -53,45 +38,34 @@ export function writesAt(): u32 {
   return start;
 }
 
-/**
- * Returns the size in bytes of the last script's recorded writes, or -1 if they were not recorded.
- */
+/** Returns the size in bytes of the writes that were recorded since clearWrites(). */
 export function writesLength(): i32 {
-  return mode == OFF ? -1 : length;
+  return length;
 }
 
 /**
- * Reserves space to record the command in a request (see call.ts). In STREAMED mode, raises an
- * error if memory runs out, so call this before running the command.
+ * Reserves space to record the command in a request (see call.ts). Raises an error if memory runs
+ * out, so call this before running the command.
  */
 export function reserveWrite(count: i32, request: u32): void {
-  if (mode == OFF) return;
+  if (!isRecording) return;
   const texts = request + (count << 3);
   const textBytes = load<u32>(texts - 8) + load<u32>(texts - 4) - load<u32>(request);
   const bytes = textBytes + (count + 1) * HEAD_BYTES + 32;
-  const most = mode == WHOLE ? WHOLE_BYTES : PIECE_BYTES;
-  if (length + bytes > most) {
-    if (mode == WHOLE) {
-      mode = OFF;
-      return;
-    }
-    flushWrites();
-  }
-  const wanted = max(most, bytes);
+  if (length + bytes > PIECE_BYTES) flushWrites();
+  const wanted = max(PIECE_BYTES, bytes);
   if (room >= wanted) return;
   // The buffer is empty here: it was either never allocated or just flushed.
   free(start);
   start = malloc(wanted);
   room = start == 0 ? 0 : wanted;
-  if (start != 0) return;
-  if (mode == STREAMED) noMemory();
-  mode = OFF;
+  if (start == 0) noMemory();
 }
 
 /** Records the command in a request. Cannot fail after reserveWrite() for the same request. */
 export function noteWrite(count: i32, request: u32): void {
   reserveWrite(count, request);
-  if (mode == OFF) return;
+  if (!isRecording) return;
   const texts = request + (count << 3);
   const first = load<u32>(request);
   let to = putHead(start + length, STAR, count);

@@ -60,5 +60,8 @@ export const LOG_VERSION = {
 /** The newest log version that this release can apply. */
 export const LATEST_LOG_VERSION: number = LOG_VERSION.moreDatabases;
 
-/** The log version with which a shard begins. Every release that has shards supports it. */
+/** The log version that every member supports, because releases before 0.9.0 are refused. */
+export const BASELINE_LOG_VERSION: number = LOG_VERSION.moreDatabases;
+
+/** The log version that the first entry of a shard sets. */
 export const SHARD_LOG_VERSION: number = LOG_VERSION.trimPolicies;

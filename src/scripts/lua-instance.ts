@@ -62,10 +62,9 @@ export interface ScriptExports {
   setArea(address: number, bytes: number): void;
   changeCalls(rights: number): void;
   wroteItself(): number;
-  beginWrites(mode: number): void;
+  beginWrites(records: boolean): void;
   clearWrites(): void;
   noteWrite(count: number, request: number): void;
-  spoilWrites(): void;
   writesAt(): number;
   writesLength(): number;
   requestRoom(bytes: number): number;

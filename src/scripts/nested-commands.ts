@@ -244,9 +244,6 @@ export class NestedCommands {
       rights.monitors.reportScriptCommand(rights.database, command, args);
     const { fullName } = command;
     if (!command.write) rights.reads?.beforeScriptRead(fullName, args);
-    // These commands cannot be replayed from the recorded writes, which omit the database.
-    if (known.reachesOthers || RANDOM_READS.has(fullName) || fullName === "select")
-      this.#lua.scripts.spoilWrites();
     if (fullName === "publish" || fullName === "spublish") rights.published++;
     command.counters.calls.total++;
     const { undo } = this.#host;
@@ -455,14 +452,6 @@ export class NestedCommands {
     return known;
   }
 }
-
-/** Read commands that consume random numbers, and so affect all later random numbers. */
-export const RANDOM_READS: ReadonlySet<string> = new Set([
-  "hrandfield",
-  "randomkey",
-  "srandmember",
-  "zrandmember",
-]);
 
 const MINUS = 45;
 const LOWER_CASE = 0x20;

@@ -132,12 +132,11 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   if (shards === undefined) node.messages?.follow(messages);
   const store = storeOf(parts, fullName, !isSpare && isSoleFounder({ links, who }));
   const group = shards?.memberParts ?? { fullName, who, links: new OwnLinks(links, fullName, who) };
-  const postpones = () => settings.get("formatUpgrade") === "postpone";
   const hasShards = shards !== undefined;
   const setting = settings.get("databases");
   const requests =
     initial.size === DATABASES
-      ? new DatabaseRequests({ links, fullName, runtime, machine, setting, hasShards, postpones })
+      ? new DatabaseRequests({ links, fullName, runtime, machine, setting, hasShards })
       : undefined;
   const member = new StrictMember({
     name: NAME,
@@ -151,7 +150,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     store,
     traps,
     withBadLinks: (reason) => node.ring?.withBadLinks(reason) ?? reason,
-    postpones,
+    postpones: () => settings.get("formatUpgrade") === "postpone",
     wantedDatabases: requests && (() => requests.agreed),
   });
   shards?.attach({ member, machine, store, table });

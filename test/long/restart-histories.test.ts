@@ -32,7 +32,7 @@ const BROKEN: Record<string, Change & { readonly seed: number; readonly finding:
   "the leader of an empty log has no table to give": {
     seed: 2,
     file: "strict/log/log-writer.ts",
-    from: "machine.createTable(runtime.randomBytes(SECRET_BYTES), logVersion, slots);",
+    from: "machine.createTable(runtime.randomBytes(SECRET_BYTES), versions.common, slots);",
     to: "",
     finding: /does not serve/,
   },

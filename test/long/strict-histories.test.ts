@@ -90,7 +90,7 @@ it("negative control: nondeterministic scripts make members diverge at log versi
 const BROKEN: Record<
   string,
   Change & { readonly seed?: number } & Partial<
-      Record<"changes" | "scripts" | "isWide" | "isOld" | "hasPipelines" | "isShort", boolean>
+      Record<"changes" | "scripts" | "isWide" | "hasPipelines" | "isShort", boolean>
     >
 > = {
   "the time of the log is the wall clock of the leader": {
@@ -99,14 +99,6 @@ const BROKEN: Record<
     file: "strict/log/log-clock.ts",
     from: "const passed = now - this.#since;",
     to: "const passed = this.#parts.wall() - this.#time;",
-  },
-  "members apply the script writes of another entry": {
-    seed: 1002,
-    scripts: true,
-    isOld: true,
-    file: "strict/scripts/script-writes.ts",
-    from: "if (first.at.index === index && first.at.term === term) scripts",
-    to: "scripts",
   },
   "voters before and after a change decide separately": {
     seed: 1006,
@@ -183,7 +175,7 @@ describe("the checkers detect that", () => {
   it.each(breadth(ONE_PER_CHECKER, Object.keys(BROKEN)))("%s", async (rule) => {
     const mutant = await mutants.load(BROKEN[rule]!, "test/sim/strict/strict-run.ts");
     const run = mutant.runStrict as typeof runStrict;
-    const { changes = false, scripts = false, isWide = false, isOld = false } = BROKEN[rule]!;
+    const { changes = false, scripts = false, isWide = false } = BROKEN[rule]!;
     let found = 0;
     for (const seed of seedsToSearch(1000, 2 * SEEDS, BROKEN[rule]!.seed)) {
       const durable = seed % 2 === 0;
@@ -193,7 +185,6 @@ describe("the checkers detect that", () => {
         ...(scripts && { addScripts }),
         ...(BROKEN[rule]!.hasPipelines && { hasPipelines: true }),
         ...(BROKEN[rule]!.isShort && { durationMs: SHORT_MS }),
-        ...(isOld && { maxLogVersion: 1 }),
       }).catch((error: unknown) => ({
         problems: [String(error)],
       }));

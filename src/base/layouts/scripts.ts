@@ -3,9 +3,6 @@
 /** The kinds of code that start() runs. See run.ts. */
 export const WAY = { script: 0, libraryFunction: 1, library: 2 } as const;
 
-/** The modes for recording a script's writes. See writes.ts. */
-export const NOTING = { off: 0, whole: 1, streamed: 2 } as const;
-
 /** The flags of a command that a script calls. `ofHost` means that the host must run it. */
 export const CALL_FLAG = { ofHost: 1, plain: 2, writes: 4, grows: 8, slow: 16 } as const;
 

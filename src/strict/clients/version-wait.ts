@@ -1,6 +1,6 @@
 /**
- * Delays the commands that need a newer log version while a member starts. A new log begins in
- * version 1, and a member that restarts learns the version only when it has applied its log.
+ * Delays the commands that need a newer log version while a member starts. A member learns the
+ * version only when it has applied its log.
  */
 import { LATEST_LOG_VERSION } from "../../base/log-version.ts";
 import type { Runtime } from "../../base/runtime.ts";

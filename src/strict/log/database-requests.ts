@@ -3,7 +3,7 @@
  * log. Nothing is sent while all members have 16.
  *
  * A packet is the u32 setting, the u32 number in the sender's state, and a u8 that requests an
- * answer. A member that postpones the format switch is silent, like a member of an older release.
+ * answer. A member of release 0.9.0 is silent while it postpones the format switch.
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -19,7 +19,6 @@ export interface DatabaseRequestsParts {
   readonly machine: Pick<StrictMachine, "databaseCount">;
   readonly setting: number;
   readonly hasShards: boolean;
-  postpones(): boolean;
 }
 
 /** The interval at which a silent member is asked again, in ms. */
@@ -67,7 +66,7 @@ export class DatabaseRequests {
     const { highest } = this;
     if (!hasShards || highest === DATABASES || this.#highestCount > DATABASES) return highest;
     const hasHeardAll = links.members.every((one) => one === links.self || this.#heard.has(one));
-    return hasHeardAll && !this.#parts.postpones() ? highest : DATABASES;
+    return hasHeardAll ? highest : DATABASES;
   }
 
   tick(): void {
@@ -79,7 +78,6 @@ export class DatabaseRequests {
 
   #send(to: string, asks: boolean): void {
     const { links, setting, machine } = this.#parts;
-    if (this.#parts.postpones() && machine.databaseCount === DATABASES) return;
     const packet = new FieldWriter().u32(setting).u32(machine.databaseCount).u8(Number(asks));
     links.send(to, this.#channel, packet.done());
     links.flush();

@@ -2,12 +2,14 @@
  * Tracks which log version each member supports. The leader switches to a newer version only when
  * every member supports it, including learners and members that are down or joining.
  *
- * Members announce their version on a separate channel, which a release that knows only version 1
- * ignores. A packet is a u32 version, a u8 that requests an answer, and optionally a u8 that
- * postpones the switch. Further bytes are ignored.
+ * Every member supports BASELINE_LOG_VERSION, so the leader switches to that version at once, even if
+ * members are down or postpone the switch.
+ *
+ * Members announce their version on a separate channel. A packet is a u32 version, a u8 that requests
+ * an answer, and a u8 that postpones the switch. Further bytes are ignored.
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
-import { LATEST_LOG_VERSION, LOG_VERSION } from "../../base/log-version.ts";
+import { BASELINE_LOG_VERSION, LATEST_LOG_VERSION } from "../../base/log-version.ts";
 import type { LogVersionState } from "../../group/status/described-group.ts";
 import type { MemberParts } from "../member-parts.ts";
 
@@ -26,19 +28,14 @@ type Parts = Pick<
 
 /** The interval at which a linked member that has announced nothing is asked again, in ms. */
 const ASK_MS = 1000;
-/** How long after its greeting a member without a version counts as an older release, in ms. */
-const SILENT_MS = 3000;
 
 export class LogVersions {
   readonly #parts: Parts;
   readonly #channel: string;
   readonly #own: number;
+  readonly #baseline: number;
   /** The version that each member has announced since its link opened. */
   readonly #announced = new Map<string, number>();
-  /** The members that have greeted this node since their link opened. */
-  readonly #greeted = new Set<string>();
-  /** When each member was first seen to be older than this node, in ms. */
-  readonly #olderSince = new Map<string, number>();
   /** The last log message about each member. */
   readonly #logged = new Map<string, string>();
   /** The other members that postpone the switch. */
@@ -50,6 +47,7 @@ export class LogVersions {
     this.#parts = parts;
     this.#channel = `${parts.fullName}\nversion`;
     this.#own = parts.maxLogVersion ?? LATEST_LOG_VERSION;
+    this.#baseline = Math.min(this.#own, BASELINE_LOG_VERSION);
     this.#hasAnnouncedPostponing = this.#postpones;
   }
 
@@ -60,7 +58,7 @@ export class LogVersions {
       const reader = new FieldReader(packet);
       this.#announced.set(from, reader.u32());
       const asks = reader.u8() === 1;
-      if (!reader.isAtEnd && reader.u8() === 1) this.#postponing.add(from);
+      if (reader.u8() === 1) this.#postponing.add(from);
       else this.#postponing.delete(from);
       if (asks) this.#announce(from, false);
     });
@@ -68,26 +66,18 @@ export class LogVersions {
       if (isUp) return this.#announce(peer, true);
       // The member may come back as another release.
       this.#announced.delete(peer);
-      this.#greeted.delete(peer);
-      this.#olderSince.delete(peer);
       this.#logged.delete(peer);
     });
     for (const peer of links.up) this.#announce(peer, true);
   }
 
-  /** Records a member's greeting. A release that announces its version has done so before. */
-  greetedBy(member: string): void {
-    this.#greeted.add(member);
-  }
-
-  /** The newest version that all members are known to support, unless one of them postpones. */
+  /** The newest version that all members are known to support, and that none of them postpones. */
   get common(): number {
     const { who, links } = this.#parts;
     const others = who().members.filter((member) => member !== links.self);
-    if (this.#postpones || others.some((member) => this.#postponing.has(member))) {
-      return LOG_VERSION.initial;
-    }
-    return Math.min(this.#own, ...others.map((member) => this.versionOf(member)));
+    const isPostponed = this.#postpones || others.some((member) => this.#postponing.has(member));
+    const limit = isPostponed ? this.#baseline : this.#own;
+    return Math.min(limit, ...others.map((member) => this.#versionOf(member)));
   }
 
   /** The number of databases that a version entry should add, or 0. */
@@ -107,7 +97,7 @@ export class LogVersions {
 
   /** Returns true if a member is not known to support the current log version. */
   isOutdated(member: string): boolean {
-    return this.versionOf(member) < this.#parts.machine.logVersion;
+    return this.#versionOf(member) < this.#parts.machine.logVersion;
   }
 
   /** Whether a linked member has been found to run a release that cannot apply the log. */
@@ -125,28 +115,21 @@ export class LogVersions {
       for (const peer of links.up) this.#announce(peer, false);
     }
     for (const peer of links.up) {
-      if (this.versionOf(peer) >= this.#own) continue;
-      if (!this.#announced.has(peer)) {
-        this.#announce(peer, true);
-        // A member that has sent nothing at all is slow or still starting.
-        if (!this.#greeted.has(peer)) continue;
-      }
-      const since = this.#olderSince.get(peer) ?? now;
-      this.#olderSince.set(peer, since);
-      if (now - since >= SILENT_MS) this.#report(peer);
+      if (!this.#announced.has(peer)) this.#announce(peer, true);
+      else if (this.#versionOf(peer) < this.#own) this.#report(peer);
     }
   }
 
   #whyBlocks(member: string): LogVersionState["blockers"][number]["reason"] | undefined {
     if (member === this.#parts.links.self) return this.#postpones ? "postponed" : undefined;
-    if (!this.#announced.has(member) && !this.#greeted.has(member)) return "unseen";
-    if (this.versionOf(member) < this.#own) return "older";
+    if (!this.#announced.has(member)) return "unseen";
+    if (this.#versionOf(member) < this.#own) return "older";
     return this.#postponing.has(member) ? "postponed" : undefined;
   }
 
   #report(peer: string): void {
     const { log, machine } = this.#parts;
-    const supported = this.versionOf(peer);
+    const supported = this.#versionOf(peer);
     const isOutdated = this.isOutdated(peer);
     const text = isOutdated
       ? `${peer} is refused as a member of the strict databases: its release supports log version ${supported}, and the cluster has switched to version ${machine.logVersion}. Upgrade ${peer}.`
@@ -162,8 +145,8 @@ export class LogVersions {
   }
 
   /** Returns the newest version that another member is known to support. */
-  versionOf(member: string): number {
-    return this.#announced.get(member) ?? LOG_VERSION.initial;
+  #versionOf(member: string): number {
+    return this.#announced.get(member) ?? this.#baseline;
   }
 
   #announce(to: string, asks: boolean): void {

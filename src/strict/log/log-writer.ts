@@ -67,9 +67,8 @@ export class LogWriter {
   beginEmpty(index: LogIndex): void {
     const { machine, runtime, versions } = this.#parts;
     const slots = this.#parts.firstSlots?.();
-    const logVersion = Math.max(versions.common, slots ? SHARD_LOG_VERSION : LOG_VERSION.initial);
     machine.beginAt(index);
-    machine.createTable(runtime.randomBytes(SECRET_BYTES), logVersion, slots);
+    machine.createTable(runtime.randomBytes(SECRET_BYTES), versions.common, slots);
   }
 
   /** Returns the batches that have waited for the clock, and forgets them. */

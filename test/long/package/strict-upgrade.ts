@@ -2,7 +2,7 @@
 import { rmSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
-import { LATEST_LOG_VERSION, LOG_VERSION } from "../../../src/base/log-version.ts";
+import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { breadth } from "../../breadth.ts";
 import { type ClusterMember, places, startCluster } from "../../system/helpers/cluster-harness.ts";
@@ -15,7 +15,8 @@ import { CURRENT } from "./upgraded-ring.ts";
 
 const NOTE =
   "local n = redis.call('INCR', 'count') redis.call('HSET', 'notes', ARGV[1], n) return n";
-const SWITCHED = `use log version ${LATEST_LOG_VERSION}`;
+const versionAt = async (member: ClusterMember) =>
+  Number(/^ringlet_strict_log_version\S* (\d+)$/m.exec(await member.page("/metrics"))?.[1]);
 /** The reply of MDIGEST for a missing key. */
 const NO_DIGEST = "*1\r\n$-1\r\n";
 
@@ -51,9 +52,8 @@ class Load {
 }
 
 /**
- * Declares the test. A cluster that `postpones` starts at log version 1, so it
- * switches even if the release supports the latest log version. It then switches after the first
- * member's upgrade, so that both releases also run the latest log version together.
+ * Declares the test. A cluster of the release that `postpones` runs log version 1, and switches as
+ * soon as an upgraded member leads it. The release can still join it afterwards.
  */
 export function testStrictUpgrade({ postpones = false } = {}): void {
   const { release, ringFormat, logVersion } = PREVIOUS;
@@ -100,47 +100,24 @@ export function testStrictUpgrade({ postpones = false } = {}): void {
         /\s+/g,
         " ",
       );
-    const expectNoSwitch = async () => {
-      for (const member of members) expect(member.log).not.toContain(SWITCHED);
-      expect(await status()).toMatch(
-        postpones ? /waits for \S+ \(this\): postponed, \S+: postponed/ : /waits for \S+: older\./,
-      );
-    };
-    const endPostponement = async () => {
-      await load.goesOn();
-      await expectNoSwitch();
-      for (const member of members) await member.send(["CONFIG", "SET", "format-upgrade", "auto"]);
-    };
-    const isOlder = logVersion < LATEST_LOG_VERSION;
-    let usedVersion: number = postpones ? 1 : logVersion;
+    if (postpones) {
+      await lead(last);
+      expect(await status()).toMatch(/waits for \S+ \(this\): postponed, \S+: postponed/);
+    }
     for (const member of [first, second]) {
       await restart(member);
       await member.ready();
+      await load.goesOn();
       for (const leader of [member, last]) {
         await lead(leader);
+        for (const one of members) await until(async () => (await versionAt(one)) === logVersion);
         const command = ["MDIGEST", "filter"];
-        const [reply, scripted, exists] = await member.send(
-          command,
-          ["EVAL", "return redis.call(unpack(ARGV))", "0", ...command],
-          ["EXISTS", "filter"],
-        );
-        if (usedVersion >= LOG_VERSION.keyDigests) {
-          expect([reply, scripted]).toEqual([NO_DIGEST, NO_DIGEST]);
-        } else {
-          expect(reply).toContain("log version");
-          expect([scripted![0], exists]).toEqual(["-", ":0\r\n"]);
-        }
+        const script = ["EVAL", "return redis.call(unpack(ARGV))", "0", ...command];
+        expect(await member.send(command, script)).toEqual([NO_DIGEST, NO_DIGEST]);
         await load.goesOn();
       }
-      if (isOlder || usedVersion === LATEST_LOG_VERSION) continue;
-      await endPostponement();
-      for (const member of members) await member.logs(SWITCHED);
-      usedVersion = LATEST_LOG_VERSION;
     }
-    if (isOlder) await expectNoSwitch();
     await restart(last);
-    if (isOlder && postpones) await endPostponement();
-    if (isOlder) for (const member of members) await member.logs(SWITCHED);
     expect(await first.send(["MDIGEST", "filter"])).toEqual([NO_DIGEST]);
     expect(await first.send(["BF.ADD", "filter", "a"])).toEqual([":1\r\n"]);
     await load.goesOn();
@@ -150,7 +127,7 @@ export function testStrictUpgrade({ postpones = false } = {}): void {
       `ringlet_strict_log_version{group="0"} ${LATEST_LOG_VERSION}`,
     );
 
-    if (!isOlder && ringFormat === LATEST_RING_FORMAT) {
+    if (logVersion === LATEST_LOG_VERSION && ringFormat === LATEST_RING_FORMAT) {
       // Without a newer format, even a finished upgrade can be rolled back.
       await restart(last, released);
       await last.ready();

@@ -1,7 +1,7 @@
 // Applications look for a module or a command before they use it, so a cluster that has not switched
 // to its newest format must announce only what it runs.
 import { Redis } from "ioredis";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { serveInProcess } from "../helpers/in-process.ts";
 import { until } from "../helpers/until.ts";
@@ -39,24 +39,29 @@ async function startFirst(size: number, ...flags: string[]): Promise<Redis> {
 
 const EVERYTHING = ["8.4.0", "ReJSON", "search", "bf", ...FEATURES];
 
-describe.each([
-  ["a ring", []],
-  ["a strict cluster", ["--strict", "all"]],
-])("%s", (_, flags) => {
-  it("announces modules and commands only after a postponed switch", async () => {
-    const client = await startFirst(1, "--format-upgrade", "postpone", ...flags);
-    await until(async () => (await client.del("ready").catch(() => undefined)) === 0);
-    await expect(client.call("BF.ADD", "seen", "a")).rejects.toThrow(/ring format|log version/);
-    await expect(client.call("MDIGEST", "seen")).rejects.toThrow(/ring format|log version/);
-    expect(await announced(client)).toEqual(["7.4.0"]);
-    await client.config("SET", "format-upgrade", "auto");
-    await expect.poll(() => client.call("BF.ADD", "seen", "a")).toBe(1);
-    expect(await announced(client)).toEqual(EVERYTHING);
-  });
+it("a ring announces modules and commands only after a postponed switch", async () => {
+  const client = await startFirst(1, "--format-upgrade", "postpone", "--strict", "no");
+  await until(async () => (await client.del("ready").catch(() => undefined)) === 0);
+  await expect(client.call("BF.ADD", "seen", "a")).rejects.toThrow("ring format");
+  await expect(client.call("MDIGEST", "seen")).rejects.toThrow("ring format");
+  expect(await announced(client)).toEqual(["7.4.0"]);
+  await client.config("SET", "format-upgrade", "auto");
+  await expect.poll(() => client.call("BF.ADD", "seen", "a")).toBe(1);
+  expect(await announced(client)).toEqual(EVERYTHING);
+});
 
-  it("announces everything while it is new and waits for its members", async () => {
-    expect(await announced(await startFirst(3, ...flags))).toEqual(EVERYTHING);
-  });
+it("a new strict cluster has all commands, even with --format-upgrade postpone", async () => {
+  const client = await startFirst(1, "--format-upgrade", "postpone", "--strict", "all");
+  await until(async () => (await client.del("ready").catch(() => undefined)) === 0);
+  expect(await client.call("BF.ADD", "seen", "a")).toBe(1);
+  expect(await announced(client)).toEqual(EVERYTHING);
+});
+
+it.each([
+  ["ring", ["--strict", "no"]],
+  ["strict cluster", ["--strict", "all"]],
+])("a new %s announces everything while it waits for its members", async (_, flags) => {
+  expect(await announced(await startFirst(3, ...flags))).toEqual(EVERYTHING);
 });
 
 it("reports the version of redis-version to clients, but not to scripts", async () => {

@@ -28,15 +28,9 @@ it("raises the number, and never lowers it", async () => {
   }
 });
 
-it("refuses a higher database while the format switch is postponed", async () => {
+it("has the higher databases from the start, even with --format-upgrade postpone", async () => {
   const [node] = await start(1, { strict: "all", databases: 64, formatUpgrade: "postpone" });
-  expect(await run(node!.address, "set k v; select 20; move k 20")).toEqual([
-    "+OK",
-    expect.stringMatching(/^-ERR DB index is out of range: .*log version 10/),
-    "-ERR DB index is out of range",
-  ]);
-  await run(node!.address, "config set format-upgrade auto");
-  expect(await run(node!.address, "move k 1; select 20")).toEqual([":1", "+OK"]);
+  expect(await run(node!.address, "set k v; move k 20; select 20")).toEqual(["+OK", ":1", "+OK"]);
 });
 
 it("closes a connection that selects a database too early, and takes any member's number", async () => {
@@ -97,15 +91,11 @@ it("adds the databases in every shard", async () => {
   ]);
 });
 
-it("adds no database to a shard while a member of another shard postpones the switch", async () => {
+it("adds databases to all shards, even if a member has --format-upgrade postpone", async () => {
   const flags = [...STRICT, ...MORE, "--strict-shards", "yes", "--request-timeout-ms", "300"];
   const flagsOf = (at: number) => (at === 0 ? [] : ["--format-upgrade", "postpone"]);
   const plans = await planMembers({ places: places(1, 2), flags, flagsOf });
-  const [first, second] = await Promise.all(plans.map(({ node }) => serveInProcess(node)));
-  await expect.poll(() => run(first!, "set a 1; set b 2")).toEqual(["+OK", "+OK"]);
-  await expect.poll(() => first!.stderr).toContain("use log version 10");
-  expect(await run(first!, "select 20")).toEqual([expect.stringMatching(/^-TRYAGAIN/)]);
-  await run(second!, "config set format-upgrade auto");
+  const [first] = await Promise.all(plans.map(({ node }) => serveInProcess(node)));
   const write = () => run(first!, "select 20; set a 1; set b 2").catch(String);
   await expect.poll(write).toEqual(["+OK", "+OK", "+OK"]);
 });

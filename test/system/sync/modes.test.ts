@@ -365,14 +365,12 @@ describe.each(["standalone", "strict"])("%s", (mode) => {
 });
 
 it("refuses a ring database with the reason, next to a strict database that works", async () => {
-  const nodes = await startNodes(2, { strict: "1", formatUpgrade: "postpone" });
+  const nodes = await startNodes(2, { strict: "1" });
   onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
   const device = new Device("key:");
   expect(await device.connect(nodes[0]!.address)).toMatch(/^NOSYNC database 0 is a ring database/);
   expect(errorOf(await device.write(1))).toMatch(/^NOSYNC/);
   await device.connection.send("SELECT", 1);
-  expect(await device.sync()).toMatch(/needs log version 3, .* until all members are upgraded/);
-  for (const node of nodes) await node.execute(["CONFIG", "SET", "format-upgrade", "auto"]);
   await until(async () => (await device.sync()) === undefined);
   expect(await device.write(1, ["INCR", "key:n"])).toEqual([1]);
 });

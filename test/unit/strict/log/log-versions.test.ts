@@ -1,9 +1,13 @@
 /** When the members of strict databases switch to a newer log version. */
-import { expect, it } from "vitest";
-import { LATEST_LOG_VERSION } from "../../../../src/base/log-version.ts";
+import { describe, expect, it } from "vitest";
+import { FieldWriter } from "../../../../src/base/fields.ts";
+import { BASELINE_LOG_VERSION, LATEST_LOG_VERSION } from "../../../../src/base/log-version.ts";
 import { commands } from "../../../../src/commands/commands.ts";
+import { writePosition } from "../../../../src/group/links/message-fields.ts";
+import { decodePacket } from "../../../../src/group/links/packets.ts";
 import { requireLogVersion } from "../../../../src/strict/log/command-version.ts";
 import { decodeEntry, encodeVersion } from "../../../../src/strict/log/entry.ts";
+import { LogVersions } from "../../../../src/strict/log/log-versions.ts";
 import { Cluster, type Seat } from "../cluster-under-test.ts";
 
 const versionsOf = ({ running }: Cluster) => running.map(({ machine }) => machine.logVersion);
@@ -18,31 +22,60 @@ it("a new cluster starts at the latest version", async () => {
   expect(new Set(versionsOf(await Cluster.start()))).toEqual(new Set([LATEST_LOG_VERSION]));
 });
 
-it("the switch waits for a member that is old or absent, also if it has no vote", async () => {
-  const cluster = await Cluster.start({ nodes: 4, versions: [2, 2, 2, 1] });
-  const last = cluster.seats[3]!;
-  await cluster.advance(10_000);
-  expect(versionsOf(cluster)).toEqual([1, 1, 1, 1]);
-  last.node.crash();
-  await cluster.advance(10_000);
-  expect(versionsOf(cluster)).toEqual([1, 1, 1]);
-  restart(last);
-  await cluster.ready();
-  expect(versionsOf(cluster)).toEqual([2, 2, 2, 2]);
+it("a stored log of version 1 switches although members postpone, or are down", async () => {
+  const cluster = await Cluster.start({ durable: true, versions: [1, 1, 1] });
+  await cluster.run(cluster.leader, "SET", "k", "v");
+  for (const seat of cluster.seats) seat.node.crash();
+  for (const seat of cluster.seats.slice(1)) restart(seat, { postpones: () => true });
+  await cluster.advance(3000);
+  expect(versionsOf(cluster)).toEqual(Array(2).fill(LATEST_LOG_VERSION));
+  expect(await cluster.run(cluster.leader, "GET", "k")).toContain("v");
 });
 
-it.each([0, 1, 2])("the switch waits while member %i postpones it", async (index) => {
-  const cluster = await Cluster.start({ durable: true, versions: [1, 1, 1] });
-  let isPostponed = true;
-  for (const seat of cluster.seats) {
-    restart(seat, { postpones: () => isPostponed && seat === cluster.seats[index] });
-    await cluster.ready();
+describe("a version above the baseline", () => {
+  const NEXT = BASELINE_LOG_VERSION + 1;
+
+  function start(postpones = false) {
+    let receive = (_from: string, _packet: Uint8Array) => {};
+    const versions = new LogVersions({
+      maxLogVersion: NEXT,
+      postpones: () => postpones,
+      who: () => ({ members: ["self", "other"] }),
+      links: {
+        self: "self",
+        up: [],
+        onLink() {},
+        onPacket: (_: string, listener: typeof receive) => (receive = listener),
+      },
+    } as unknown as ConstructorParameters<typeof LogVersions>[0]);
+    versions.start();
+    const announce = (version: number, isPostponed: boolean) =>
+      receive("other", new FieldWriter().u32(version).u8(0).u8(Number(isPostponed)).done());
+    return { versions, announce };
   }
-  await cluster.advance(10_000);
-  expect(versionsOf(cluster)).toEqual([1, 1, 1]);
-  isPostponed = false;
-  await cluster.advance(3000);
-  expect(versionsOf(cluster)).toEqual(Array(3).fill(LATEST_LOG_VERSION));
+
+  it("waits for a member that is absent, older or postponing", () => {
+    const { versions, announce } = start();
+    expect(versions.common).toBe(BASELINE_LOG_VERSION);
+    announce(BASELINE_LOG_VERSION, false);
+    expect(versions.common).toBe(BASELINE_LOG_VERSION);
+    announce(NEXT, true);
+    expect(versions.common).toBe(BASELINE_LOG_VERSION);
+    announce(NEXT, false);
+    expect(versions.common).toBe(NEXT);
+  });
+
+  it("waits while this member postpones", () => {
+    const { versions, announce } = start(true);
+    announce(NEXT, false);
+    expect(versions.common).toBe(BASELINE_LOG_VERSION);
+  });
+});
+
+it("the script writes that a leader of release 0.9.0 sends in version 1 are ignored", () => {
+  const packet = writePosition(new FieldWriter().u8(10), { index: 7, term: 2 });
+  const writes = packet.u32(1).u8(1).text("*1\r\n$4\r\nPING\r\n").done();
+  expect(decodePacket(writes)).toEqual({ type: "written" });
 });
 
 it.each([true, false])(
