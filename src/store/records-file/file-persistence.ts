@@ -1,41 +1,38 @@
 /**
- * Implements Persistence with one append-only file (record-entries.ts), so that a standalone node
- * needs no native code.
+ * Implements Persistence with one append-only file (record-entries.ts).
  *
  * The waiting writes form one transaction, which is synced before it becomes visible. The file is
- * rewritten when it is twice as large as its records, so on average a write costs time in proportion
- * to its own size.
+ * compacted when it is twice as large as its records, so on average a write costs time in proportion
+ * to its own size. Transactions continue between the steps of a compaction.
  */
 import { compareBytes } from "../../base/compare-bytes.ts";
+import { type Crc32, crc32With } from "../../base/crc32.ts";
 import { messageOf, RingletError } from "../../base/errors.ts";
-import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import { runInSlices } from "../../base/pausable.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { damaged } from "../disk/damage.ts";
 import type { Disk, DiskFile } from "../disk/disk.ts";
-import { DRAFT_END, damagedName } from "../disk/files.ts";
-import { abandonFile, recreateFile } from "../disk/leftovers.ts";
+import { damagedName } from "../disk/files.ts";
 import type { Change, Entry, Persistence, ScanLimits } from "../persistence.ts";
 import { type FoundRecords, readRecords } from "./read-records.ts";
-import {
-  bootSum,
-  encodeEntry,
-  HEAD,
-  HEADER_BYTES,
-  IN_COPY,
-  RECORDS_FILE,
-} from "./record-entries.ts";
+import { bootSum, encodeEntry, HEADER_BYTES, RECORDS_FILE } from "./record-entries.ts";
 import { RecordIndex, readValue, sizeOf } from "./record-index.ts";
+import { COPY_STEP_BYTES, RECORDS_DRAFT, RecordsDraft } from "./records-draft.ts";
 
 export interface FilePersistenceParts {
   readonly disk: Disk;
-  readonly runtime: Pick<Runtime, "after" | "monotonic" | "nextTurn">;
+  readonly runtime: Pick<Runtime, "after" | "crc32" | "monotonic" | "nextTurn">;
   readonly log: Logger;
   /** The minimum number of transactions in the file. If undefined, a missing file is created. */
   readonly least: number | undefined;
   /** True if a damaged file should be replaced by its readable records. */
   readonly acceptsLoss: boolean;
+  /**
+   * True if other members have the records. Without `acceptsLoss`, a damaged file is then replaced by
+   * an empty one, because its readable part could hold an outdated vote.
+   */
+  readonly isBackedUp?: boolean;
   /** The file is not rewritten while it has fewer obsolete bytes than this. */
   readonly rewriteMinBytes?: number;
   /** Called after the file has been closed. */
@@ -43,13 +40,10 @@ export interface FilePersistenceParts {
 }
 
 const REWRITE_MIN_BYTES = 1024 * 1024;
-/** The size of an entry of the initial copy, which is the most that one damaged byte destroys. */
-const COPY_ENTRY_BYTES = 64 * 1024;
-/** A rewrite lets the event loop run after this many bytes. */
-const REWRITE_STEP_BYTES = 4 * 1024 * 1024;
+/** A large compaction waits until the file has grown by this share of the records. */
+const GROWTH_BEFORE_COMPACTION = 1 / 16;
 /** No further write is added to a transaction of this size. */
 const TRANSACTION_BYTES = 4 * 1024 * 1024;
-const DRAFT = `${RECORDS_FILE}${DRAFT_END}`;
 
 interface Write {
   readonly changes: readonly Change[];
@@ -59,6 +53,7 @@ interface Write {
 
 export class FilePersistence implements Persistence {
   readonly #parts: FilePersistenceParts;
+  readonly #crc: Crc32;
   #index: RecordIndex;
   #transaction: number;
   #bytes: number;
@@ -68,12 +63,16 @@ export class FilePersistence implements Persistence {
   #hasRejected = false;
   /** After a failed compaction, the next one waits until the file has this size. */
   #retryAtBytes = 0;
+  /** The size that the file had when half of it became obsolete. */
+  #dueAtBytes: number | undefined;
+  #compaction: RecordsDraft | undefined;
   readonly #waiting: Write[] = [];
   #working: Promise<void> | undefined;
   #isClosing = false;
 
   private constructor(parts: FilePersistenceParts, found: FoundRecords | undefined) {
     this.#parts = parts;
+    this.#crc = crc32With(parts.runtime.crc32);
     this.#index = found?.index ?? new RecordIndex();
     this.#transaction = Math.max(found?.transaction ?? 0, parts.least ?? 0);
     this.#bytes = found?.bytes ?? 0;
@@ -81,15 +80,16 @@ export class FilePersistence implements Persistence {
 
   /** Opens or creates the file. Rejects with DataDamage, or with the errors of the disk. */
   static async open(parts: FilePersistenceParts): Promise<FilePersistence> {
-    const { disk, runtime, log, least } = parts;
+    const { disk, runtime, log, least, acceptsLoss } = parts;
     const found = disk.names().includes(RECORDS_FILE)
-      ? await runInSlices(runtime, readRecords(disk, least ?? 0))
+      ? await runInSlices(runtime, readRecords(disk, least ?? 0, crc32With(runtime.crc32)))
       : undefined;
     const damages = found?.damages ?? (least === undefined ? [] : ["is missing"]);
-    if (damages.length > 0 && !parts.acceptsLoss) {
+    if (damages.length > 0 && !acceptsLoss && !parts.isBackedUp) {
       throw damaged(disk, `${RECORDS_FILE} ${damages[0]}`);
     }
     const persistence = new FilePersistence(parts, found);
+    if (damages.length > 0 && !acceptsLoss) persistence.#index = new RecordIndex();
     try {
       if (found === undefined || damages.length > 0) {
         await persistence.#rewrite([], found && damagedName(RECORDS_FILE, disk.names()));
@@ -100,7 +100,9 @@ export class FilePersistence implements Persistence {
     }
     if (damages.length > 0) {
       log.error(
-        "The file with the ACL users, functions and collections is damaged. This node continues with the part that can be read.",
+        acceptsLoss
+          ? "The file with the ACL users, functions and collections is damaged. This node continues with the part that can be read."
+          : "The file with the collections and the map is damaged. The node starts without them, and gets them from the other members. The damaged file was renamed to *.damaged. Delete it after the node has recovered.",
         { reason: `${disk.place}/${RECORDS_FILE} ${damages.slice(0, 10).join(", ")}` },
       );
     }
@@ -174,14 +176,15 @@ export class FilePersistence implements Persistence {
   }
 
   async #work(): Promise<void> {
-    while (this.#waiting.length > 0) {
+    while (this.#waiting.length > 0 || this.#compaction !== undefined) {
       let count = 0;
       for (let bytes = 0; count < this.#waiting.length && bytes < TRANSACTION_BYTES; count++) {
         for (const change of this.#waiting[count]!.changes) {
           if (change.kind === "put") bytes += sizeOf(change);
         }
       }
-      await this.#settle(this.#waiting.splice(0, count));
+      if (count > 0) await this.#settle(this.#waiting.splice(0, count));
+      if (this.#compaction !== undefined) await this.#continueCompaction(this.#compaction);
     }
     this.#working = undefined;
   }
@@ -197,14 +200,15 @@ export class FilePersistence implements Persistence {
       return;
     }
     for (const { resolve } of writes) resolve();
-    if (changes.length > 0) await this.#compactIfDue();
+    if (changes.length > 0 && this.#compaction === undefined) this.#compactIfDue();
   }
 
   async #commit(changes: readonly Change[]): Promise<void> {
     const file = this.#file;
     if (file === undefined) return this.#rewrite(changes);
     const at = this.#bytes;
-    const entry = this.#encode(changes, at, this.#transaction + 1);
+    const boot = bootSum(this.#parts.disk.power);
+    const entry = encodeEntry(changes, at, { boot, transaction: this.#transaction + 1 }, this.#crc);
     let isAppended = false;
     try {
       file.append(entry);
@@ -220,22 +224,59 @@ export class FilePersistence implements Persistence {
     this.#index.apply(entry.subarray(HEADER_BYTES), at + HEADER_BYTES);
     this.#bytes += entry.length;
     this.#transaction++;
+    try {
+      this.#compaction?.repeat(changes);
+    } catch (error) {
+      this.#failCompaction(error);
+    }
   }
 
-  async #compactIfDue(): Promise<void> {
-    const { disk, log, rewriteMinBytes = REWRITE_MIN_BYTES } = this.#parts;
-    const step = Math.max(this.#index.bytes, rewriteMinBytes);
-    if (this.#bytes < Math.max(this.#index.bytes + step, this.#retryAtBytes)) return;
+  /** The number of obsolete bytes from which on a compaction is worth its cost. */
+  get #minObsoleteBytes(): number {
+    return Math.max(this.#index.bytes, this.#parts.rewriteMinBytes ?? REWRITE_MIN_BYTES);
+  }
+
+  #compactIfDue(): void {
+    const { disk } = this.#parts;
+    const liveBytes = this.#index.bytes;
+    const isDue = this.#bytes >= liveBytes + this.#minObsoleteBytes;
+    this.#dueAtBytes = isDue ? (this.#dueAtBytes ?? this.#bytes) : undefined;
+    if (this.#dueAtBytes === undefined || this.#bytes < this.#retryAtBytes) return;
+    // While records are only being deleted, as when hints are delivered, the rest may soon follow.
+    const growth = (liveBytes - COPY_STEP_BYTES) * GROWTH_BEFORE_COMPACTION;
+    if (this.#bytes < this.#dueAtBytes + growth) return;
     try {
-      // The rewrite must not take the last free space from the table.
-      if (disk.freeBytes() > 2 * this.#index.bytes) await this.#rewrite([]);
+      // The compaction must not take the last free space from the table.
+      if (disk.freeBytes() > 2 * liveBytes) this.#compaction = new RecordsDraft(disk, this.#crc);
     } catch (error) {
-      this.#retryAtBytes = this.#bytes + step;
-      log.warn("Could not compact a data file. No data was lost, and the node will try again.", {
-        file: `${disk.place}/${RECORDS_FILE}`,
-        reason: messageOf(error),
-      });
+      this.#failCompaction(error);
     }
+  }
+
+  async #continueCompaction(draft: RecordsDraft): Promise<void> {
+    try {
+      if (await draft.copyFrom(this.#index)) {
+        this.#compaction = undefined;
+        await this.#install(draft, []);
+      } else if (this.#isClosing) this.#cancelCompaction();
+    } catch (error) {
+      this.#failCompaction(error);
+    }
+  }
+
+  #cancelCompaction(): void {
+    this.#compaction?.abandon();
+    this.#compaction = undefined;
+  }
+
+  #failCompaction(error: unknown): void {
+    const { disk, log } = this.#parts;
+    this.#cancelCompaction();
+    this.#retryAtBytes = this.#bytes + this.#minObsoleteBytes;
+    log.warn("Could not compact a data file. No data was lost, and the node will try again.", {
+      file: `${disk.place}/${RECORDS_FILE}`,
+      reason: messageOf(error),
+    });
   }
 
   /**
@@ -243,38 +284,33 @@ export class FilePersistence implements Persistence {
    * `aside` is a name under which the old file is retained.
    */
   async #rewrite(changes: readonly Change[], aside?: string): Promise<void> {
+    this.#cancelCompaction();
+    const draft = new RecordsDraft(this.#parts.disk, this.#crc);
+    try {
+      for (let isCopied = false; !isCopied;) isCopied = await draft.copyFrom(this.#index);
+    } catch (error) {
+      draft.abandon();
+      throw error;
+    }
+    await this.#install(draft, changes, aside);
+  }
+
+  /** Finishes a draft that has all records, and makes it the current file. */
+  async #install(draft: RecordsDraft, changes: readonly Change[], aside?: string): Promise<void> {
     const { disk } = this.#parts;
-    const index = new RecordIndex();
-    const draft = recreateFile(disk, DRAFT, fromLatin1(HEAD));
-    let bytes = HEAD.length;
-    const append = (part: readonly Change[], transaction: number) => {
-      const entry = this.#encode(part, bytes, transaction);
-      draft.append(entry);
-      const at = bytes + HEADER_BYTES;
-      bytes += entry.length;
-      return () => index.apply(entry.subarray(HEADER_BYTES), at);
-    };
     const transaction = this.#transaction + 1;
     let applyChanges: () => void;
     try {
-      let syncedBytes = 0;
-      for (const part of this.#copy()) {
-        append(part, IN_COPY)();
-        if (bytes - syncedBytes < REWRITE_STEP_BYTES) continue;
-        syncedBytes = bytes;
-        await draft.sync();
-      }
-      applyChanges = append(changes, transaction);
-      await draft.sync();
-      draft.close();
+      applyChanges = await draft.finish(changes, transaction);
       this.#replaceWithDraft(aside);
     } catch (error) {
-      abandonFile(disk, DRAFT, draft);
+      draft.abandon();
       throw error;
     }
     // The offsets of the old index are now invalid, even if the new name cannot be synced.
-    this.#index = index;
-    this.#bytes = bytes;
+    this.#index = draft.index;
+    this.#bytes = draft.bytes;
+    this.#dueAtBytes = undefined;
     this.#retryAtBytes = 0;
     this.#hasRejected = true;
     const file = disk.open(RECORDS_FILE);
@@ -295,32 +331,11 @@ export class FilePersistence implements Persistence {
     this.#closeFile();
     try {
       if (aside !== undefined) disk.rename(RECORDS_FILE, aside);
-      disk.rename(DRAFT, RECORDS_FILE);
+      disk.rename(RECORDS_DRAFT, RECORDS_FILE);
     } catch (error) {
       if (wasOpen) this.#file = disk.open(RECORDS_FILE);
       throw error;
     }
-  }
-
-  /** Yields all records in parts. Areas share no part, so damage to one spares the others. */
-  *#copy(): Generator<readonly Change[]> {
-    let part: Extract<Change, { kind: "put" }>[] = [];
-    let bytes = 0;
-    for (const record of this.#index.records.from(new Uint8Array(0))) {
-      const { key } = record;
-      if (part.length > 0 && (bytes >= COPY_ENTRY_BYTES || part[0]!.key[0] !== key[0])) {
-        yield part;
-        part = [];
-        bytes = 0;
-      }
-      part.push({ kind: "put", key, value: readValue(this.#parts.disk, record) });
-      bytes += sizeOf(record);
-    }
-    if (part.length > 0) yield part;
-  }
-
-  #encode(changes: readonly Change[], at: number, transaction: number): Uint8Array {
-    return encodeEntry(changes, at, { boot: bootSum(this.#parts.disk.power), transaction });
   }
 
   #closeFile(): void {

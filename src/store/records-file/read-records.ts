@@ -1,5 +1,5 @@
 /** Reads the records file, and distinguishes damage from a write that a crash has interrupted. */
-import { crc32 } from "../../base/crc32.ts";
+import type { Crc32 } from "../../base/crc32.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Pausable } from "../../base/pausable.ts";
 import type { Disk } from "../disk/disk.ts";
@@ -35,7 +35,7 @@ export interface FoundRecords {
  * Reads all that is readable, and changes nothing. The file must have at least `least` transactions.
  * Throws the errors of Disk.read().
  */
-export function* readRecords(disk: Disk, least: number): Pausable<FoundRecords> {
+export function* readRecords(disk: Disk, least: number, crc: Crc32): Pausable<FoundRecords> {
   const file = new Window(disk);
   const index = new RecordIndex();
   const damages: string[] = [];
@@ -47,7 +47,7 @@ export function* readRecords(disk: Disk, least: number): Pausable<FoundRecords> 
     const header = file.headerAt(at);
     const changes = header && file.read(at + HEADER_BYTES, header.length);
     const isCutOff = at + HEADER_BYTES + (header?.length ?? 0) > file.size;
-    if (header && changes && !isCutOff && crc32(changes) === header.sum) {
+    if (header && changes && !isCutOff && crc(changes) === header.sum) {
       const isNext =
         transaction === IN_COPY ||
         header.transaction === transaction + 1 ||

@@ -9,11 +9,12 @@
  *   20  f64  transaction ID
  *   28       changes: u8 KIND, key, and the value or the end of the range, each with a u32 length
  *
- * The file starts with a copy of all records, in entries with the transaction ID 0, and one
- * transaction, which may be empty. These are synced before the file gets its name. Each further entry
- * is the next transaction, and is written only when the previous entry has been synced.
+ * The file starts with a copy of all records and the changes that were made during the copy, in
+ * entries with the transaction ID 0, and one transaction, which may be empty. These are synced before
+ * the file gets its name. Each further entry is the next transaction, and is written only when the
+ * previous entry has been synced.
  */
-import { crc32 } from "../../base/crc32.ts";
+import { type Crc32, crc32 } from "../../base/crc32.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
 import { u32At } from "../../base/little-endian.ts";
@@ -45,6 +46,7 @@ export function encodeEntry(
   changes: readonly Change[],
   at: number,
   { boot, transaction }: Pick<Header, "boot" | "transaction">,
+  crc: Crc32,
 ): Uint8Array {
   const writer = new FieldWriter();
   writer.skip(HEADER_BYTES);
@@ -58,7 +60,7 @@ export function encodeEntry(
   const view = new DataView(entry.buffer, entry.byteOffset);
   view.setUint32(0, MARK, true);
   view.setUint32(AT.length, entry.length - HEADER_BYTES, true);
-  view.setUint32(AT.sum, crc32(entry.subarray(HEADER_BYTES)), true);
+  view.setUint32(AT.sum, crc(entry.subarray(HEADER_BYTES)), true);
   view.setUint32(AT.boot, boot, true);
   view.setFloat64(AT.transaction, transaction, true);
   view.setUint32(AT.headerSum, headerSum(entry, at), true);

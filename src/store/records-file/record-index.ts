@@ -1,10 +1,11 @@
 /**
  * The current records of a records file. Keys and short values are held in memory. Long values stay
- * on disk, because the groups that write them already have their logs and state in memory.
+ * on disk: hints are read once, and Raft groups already have their logs and state in memory.
  */
 import { crc32 } from "../../base/crc32.ts";
 import { damaged } from "../disk/damage.ts";
 import type { Disk } from "../disk/disk.ts";
+import { AREA } from "../persistence.ts";
 import { decodeChanges, RECORDS_FILE } from "./record-entries.ts";
 import { SortedRecords } from "./sorted-records.ts";
 
@@ -20,7 +21,8 @@ export interface IndexedRecord {
 interface ValueOnDisk {
   readonly at: number;
   readonly length: number;
-  readonly sum: number;
+  /** Undefined for a page of hints. It has its own checksum, and is dropped if that is wrong. */
+  readonly sum: number | undefined;
 }
 
 export class RecordIndex {
@@ -39,7 +41,7 @@ export class RecordIndex {
           key: key.slice(),
           value:
             length > MAX_HELD_VALUE_BYTES
-              ? { at: offset, length, sum: crc32(value) }
+              ? { at: offset, length, sum: key[0] === AREA.hints ? undefined : crc32(value) }
               : value.slice(),
         };
         const replaced = this.records.put(record);
@@ -60,7 +62,7 @@ export function readValue(disk: Disk, { value }: IndexedRecord): Uint8Array {
   if (value instanceof Uint8Array) return value;
   const bytes = new Uint8Array(value.length);
   disk.read(RECORDS_FILE, value.at, bytes);
-  if (crc32(bytes) === value.sum) return bytes;
+  if (value.sum === undefined || crc32(bytes) === value.sum) return bytes;
   throw damaged(disk, `${RECORDS_FILE} is damaged at byte ${value.at}`);
 }
 

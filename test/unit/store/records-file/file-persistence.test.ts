@@ -7,7 +7,7 @@ import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import type { Disk } from "../../../../src/store/disk/disk.ts";
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
-import type { Change, Persistence } from "../../../../src/store/persistence.ts";
+import { AREA, type Change, type Persistence } from "../../../../src/store/persistence.ts";
 import {
   FilePersistence,
   type FilePersistenceParts,
@@ -180,6 +180,15 @@ describe("a damaged file", () => {
     expect(disk.files()[`${RECORDS_FILE}.damaged`]).toEqual(damaged);
   });
 
+  it("returns a damaged page of hints, which has its own checksum", async () => {
+    const disk = newDisk();
+    const persistence = await open(disk);
+    const key = Uint8Array.of(AREA.hints);
+    await persistence.write([{ kind: "put", key, value: new Uint8Array(300) }]);
+    disk.damage(RECORDS_FILE, (await persistence.usedBytes()) - 1, 1);
+    expect((await persistence.get(key))!.at(-1)).toBe(1);
+  });
+
   it("is noticed when a long value is read, and is not copied by a rewrite", async () => {
     const { disk, ends } = await filled();
     const persistence = await open(disk, { rewriteMinBytes: 1 });
@@ -268,6 +277,49 @@ it("writes bytes in proportion to the changes, and bounds its file", async () =>
     expect(disk.usedBytes).toBeLessThan(3.2 * records * valueBytes);
   }
   expect(copiedBytes).toBeLessThan(rounds * records * valueBytes);
+});
+
+describe("a file that needs several steps to compact", () => {
+  const MEGABYTE = 2 ** 20;
+  const remove = (number: number): Change => ({ kind: "delete", key: keyOf(number) });
+
+  /** Stores the records 0 to `count - 1`, of 1 MiB each. */
+  async function filled(count: number) {
+    const disk = newDisk();
+    const persistence = await open(disk);
+    for (let at = 0; at < count; at++) await persistence.write([put(at, at, MEGABYTE)]);
+    const steps: string[] = [];
+    disk.onChange = (step) => void steps.push(step);
+    const copies = () => steps.filter((step) => step.startsWith("rename")).length;
+    return { disk, persistence, steps, copies };
+  }
+
+  const firstBytesOf = async (persistence: Persistence) =>
+    (await persistence.scan(keyOf(0), keyOf(1000))).map(({ value }) => value[0]);
+
+  it("is not copied while its records are being deleted", async () => {
+    const { disk, persistence, steps } = await filled(12);
+    for (let at = 0; at < 7; at++) await persistence.write([remove(at)]);
+    expect(steps.filter((step) => step.includes(".new"))).toEqual([]);
+    await persistence.write([{ kind: "clear", from: keyOf(0), to: keyOf(12) }]);
+    await persistence.close();
+    expect(disk.usedBytes).toBeLessThan(1000);
+  });
+
+  it("commits writes between the steps, and the new file has them", async () => {
+    const { disk, persistence, copies } = await filled(10);
+    await persistence.write([put(10, 0, 11 * MEGABYTE), remove(10)]);
+    await persistence.write([put(10, 0, MEGABYTE), remove(10)]);
+    // The first two records have been copied, and the last two have not.
+    await persistence.write([put(0, 50), remove(1), put(8, 80), remove(9)]);
+    expect(copies()).toBe(0);
+    await expect.poll(copies).toBe(1);
+    await persistence.close();
+    disk.losePower();
+    for (const each of [persistence, await open(disk)]) {
+      expect(await firstBytesOf(each)).toEqual([50, 2, 3, 4, 5, 6, 7, 80]);
+    }
+  });
 });
 
 it("syncs concurrent writes together", async () => {
