@@ -44,7 +44,7 @@ async function open(data: string, options: CreateNodeOptions = {}) {
 
 const filesIn = (data: string) =>
   readdirSync(data, { withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name !== "ringlet.mdb-lock")
+    .filter((entry) => entry.isFile())
     .map(({ name }) => [name, readFileSync(join(data, name), "latin1")]);
 
 it.for([
@@ -94,8 +94,6 @@ it.for([
     first.process.kill("SIGSTOP");
     onTestFinished(() => void first.process.kill("SIGKILL"));
     deleteSockets(data);
-    // Linux shows which process has this file open, unless that process is in another container.
-    rmSync(join(data, "ringlet.mdb-lock"), { force: true });
     const second = await open(data, options);
     expect([await second.run("SET key second"), await second.run("ACL SETUSER second")]).toEqual([
       "OK",
@@ -138,7 +136,7 @@ it("a node refuses writes while another holds the lock, and resumes if that one 
   await expect.poll(() => run("SET key value")).toContain("another node has opened it");
   await lock.release();
   await expect.poll(() => run("SET key value")).toBe("OK");
-  await expect.poll(() => socketsIn(data)).toHaveLength(2);
+  await expect.poll(() => socketsIn(data)).toHaveLength(1);
   await expect(open(data)).rejects.toMatchObject(IN_USE);
   await node.close();
   expect(await (await open(data)).run("GET key")).toBe("value");
@@ -191,7 +189,7 @@ it("a node acknowledges no write after its directory was deleted", async () => {
   expect(await run("SET key value")).not.toBe("OK");
 });
 
-it("LMDB, which has its own file descriptor, accepts no write while another node holds the lock", async () => {
+it("the records file accepts no write while another node holds the lock", async () => {
   const data = await newDirectory();
   const folder = await openDataFolder(data, { log: SILENT, hasOthers: true, acceptsLoss: false });
   onTestFinished(() => folder.close());

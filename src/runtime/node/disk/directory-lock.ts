@@ -34,12 +34,10 @@ export interface DirectoryLock {
   release(): Promise<void>;
   /** Returns false if the socket that excludes other nodes has been deleted. */
   isHeld(): boolean;
-  /** Like isHeld(), but also requires the socket that older releases check. */
-  isComplete(): boolean;
   /** Returns true if the directory has the socket of another owner or candidate, or a stale one. */
   hasRival(): boolean;
   /**
-   * Creates the deleted sockets again. Resolves to false if there was another candidate. Rejects with
+   * Creates the deleted socket again. Resolves to false if there was another candidate. Rejects with
    * RingletError DATA_IN_USE if there is another owner.
    */
   renew(): Promise<boolean>;
@@ -81,18 +79,19 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   claims().add(claim);
   releases.push(() => claims().delete(claim));
   let own = NO_SOCKET;
-  let fixed = NO_SOCKET;
   /** The name of the socket with which renew() is competing. */
   let candidate: string | undefined;
   try {
     if (process.platform === "darwin") releases.push(lockWithFlock(directory));
-    // On Windows, the named pipe of lockForOlderReleases() is exclusive by itself.
-    if (process.platform !== "win32") own = await lockWithSocket(directory, real);
-    releases.push(() => own.release());
-    fixed = await lockForOlderReleases(directory, real);
-    releases.push(() => fixed.release());
-    const spelling = trueSpellingOf(real);
-    if (spelling !== real) releases.push((await lockForOlderReleases(directory, spelling)).release);
+    if (process.platform === "win32") {
+      for (const spelling of new Set([real, trueSpellingOf(real)])) {
+        releases.push(await lockWithPipe(directory, spelling));
+      }
+    } else {
+      own = await lockWithSocket(directory, real);
+      releases.push(() => own.release());
+      await refuseEarlyRelease(directory, real);
+    }
   } catch (error) {
     await release();
     throw error;
@@ -104,7 +103,6 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   return {
     release,
     isHeld: () => !isDeleted(own),
-    isComplete: () => !isDeleted(own) && !isDeleted(fixed),
     hasRival,
     renewAtOnce() {
       const name = newLockName();
@@ -119,23 +117,16 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
       }
     },
     async renew() {
-      if (isDeleted(own)) {
-        const name = newLockName();
-        candidate = name;
-        const next = await withShortPath(real, name, (base) =>
-          tryToLock(directory, real, base, name),
-        );
-        if (next === undefined) return false;
-        const deleted = own;
-        own = next;
-        await deleted.release();
-      }
-      if (isDeleted(fixed)) {
-        // Closing a server removes its path, so the old server is closed first.
-        await fixed.release();
-        fixed = { ...fixed, release: NO_SOCKET.release };
-        fixed = await listenAtFixedPath(directory, fixed.path!);
-      }
+      if (!isDeleted(own)) return true;
+      const name = newLockName();
+      candidate = name;
+      const next = await withShortPath(real, name, (base) =>
+        tryToLock(directory, real, base, name),
+      );
+      if (next === undefined) return false;
+      const deleted = own;
+      own = next;
+      await deleted.release();
       return true;
     },
   };
@@ -159,7 +150,7 @@ export async function isLocked(directory: string): Promise<boolean> {
 /** Returns one path for all spellings that Windows accepts, such as C:\Data and c:\data. */
 function trueSpellingOf(real: string): string {
   try {
-    return process.platform === "win32" ? realpathSync.native(real) : real;
+    return realpathSync.native(real);
   } catch {
     // Some RAM disks cannot report it.
     return real;
@@ -261,40 +252,27 @@ function lockWithFlock(directory: string): Release {
   }
 }
 
-// ---- Compatibility with releases that lock a socket with a fixed name --------------------------
-
-/** Detects a running node of an older release, and lets such a node detect this one. */
-async function lockForOlderReleases(directory: string, real: string): Promise<LockSocket> {
+/** Takes the lock on Windows, where a named pipe has only one listener. */
+async function lockWithPipe(directory: string, real: string): Promise<Release> {
   const path = fixedSocketPath(real);
-  const isInside = path === join(real, FIXED_NAME);
-  const isPipe = process.platform === "win32";
   const found = await probe(path);
+  if (found.state !== "absent") throw inUse(directory, found);
+  const server = await listenAt(path, () => String(process.pid));
+  if (server === undefined) throw inUse(directory);
+  return () => closeServer(server);
+}
+
+/**
+ * Detects a running node of an early release, which locks only a socket with a fixed name. Its LMDB
+ * database must not be converted under it.
+ */
+async function refuseEarlyRelease(directory: string, real: string): Promise<void> {
+  const found = await probe(fixedSocketPath(real));
   if (found.state !== "absent") throw inUse(directory, found);
   const user = otherUserOfLmdb(real);
   if (user !== undefined) throw inUse(directory, { state: "answered", text: user });
-  try {
-    if (!isPipe) removeSync(path, { force: true });
-    return await listenAtFixedPath(directory, path);
-  } catch (error) {
-    if (isInside || isPipe || error instanceof RingletError || isOutOfDescriptors(error))
-      throw error;
-    // An older release cannot start with this temporary directory either.
-    return NO_SOCKET;
-  }
-}
-
-async function listenAtFixedPath(directory: string, path: string): Promise<LockSocket> {
-  const server = await listenAt(path, () => String(process.pid));
-  if (server === undefined) throw inUse(directory);
-  const release = () => closeServer(server);
-  if (process.platform === "win32") return { path: undefined, release };
-  try {
-    chmodSync(path, 0o600);
-  } catch (error) {
-    await release();
-    throw error;
-  }
-  return { path, release };
+  // Releases up to 0.9.0 leave this socket behind when they are killed.
+  removeSync(join(real, FIXED_NAME), { force: true });
 }
 
 const FIXED_NAME = "owner.sock";

@@ -131,7 +131,7 @@ export class LockGuard {
   async #renewIfDue(): Promise<void> {
     const folder = this.#directory.place;
     try {
-      const needsRenewal = this.#hasRenewed || !this.#lock.isComplete();
+      const needsRenewal = this.#hasRenewed || !this.#lock.isHeld();
       const isIncomplete = needsRenewal && !this.#directory.isReplaced();
       this.#incompleteTicks = isIncomplete ? this.#incompleteTicks + 1 : 0;
       // Wait for a second tick: a socket that is recreated at once would make `rm -r` fail.
