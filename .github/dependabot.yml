@@ -15,7 +15,7 @@ updates:
       compatible:
         update-types: [minor, patch]
         # Each of these gets its own pull request, because its output is stored or replicated.
-        exclude-patterns: [lmdb, msgpackr, multilingual-stemmer, porter2, wasmoon-lua5.1]
+        exclude-patterns: [msgpackr, multilingual-stemmer, porter2, wasmoon-lua5.1]
     ignore:
       # Version 5 of each needs Node.js 22.12, and the tests must run on Node.js 20.19.
       - dependency-name: vitest

@@ -7,8 +7,7 @@ import { RingletError } from "../base/errors.ts";
 import type { Logger } from "../base/logger.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import { ImportRecord } from "../runtime/node/disk/import-record.ts";
-import { LMDB_FILE } from "../runtime/node/disk/lmdb-persistence.ts";
-import { isPresent } from "../runtime/node/files/file-errors.ts";
+import { isDataFolder, LMDB_FILE } from "../runtime/node/disk/placeholder.ts";
 import { localWord } from "../runtime/node/local-shell.ts";
 import type { RedisFiles } from "../runtime/node/redis-files-option.ts";
 import { type FoundFiles, findRedisFiles, findSimilarNames, namesOf } from "./find.ts";
@@ -46,7 +45,7 @@ export class FirstStart {
     this.#node = node;
     const { folder, isMember, hasBackend } = node;
     this.#record = folder === "" ? undefined : new ImportRecord(folder);
-    this.#isNew = node.isNew ?? (folder === "" || !isPresent(join(folder, LMDB_FILE)));
+    this.#isNew = node.isNew ?? (folder === "" || !isDataFolder(folder));
     this.#usedAt = lastUseOf(folder);
     this.#refuseOtherServer();
     if (!isMember || hasBackend || !this.#isNew) return;

@@ -3,7 +3,7 @@
  * Records, hints, stamp ceilings and logs each have their own key area.
  *
  * A running node reads back only what it does not hold in memory, so the interface is small enough
- * to implement on an LMDB file, an append-only file or Durable Object storage.
+ * to implement on an append-only file or Durable Object storage.
  */
 
 export interface Persistence {

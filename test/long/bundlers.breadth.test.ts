@@ -36,7 +36,7 @@ it("webpack bundles an application with an embedded node", async (context) => {
   });
 });
 
-// Nuxt deploys the files that this tracer finds, which do not include the binary of lmdb.
+// Nuxt deploys the files that this tracer finds.
 it("@vercel/nft traces an application with an embedded node", async (context) => {
   const require = createRequire(join(requirePackages(context, "bundlers-full"), "/"));
   const { nodeFileTrace } = require("next/dist/compiled/@vercel/nft");
@@ -64,14 +64,13 @@ export const GET = async () => Response.json(await tryFeatures());
 `;
 
 it.for([
-  { flag: "--turbopack", external: [], included: [] },
-  { flag: "--webpack", external: [], included: [] },
-  { flag: "--turbopack", external: ["ringlet"], included: [] },
-  { flag: "--turbopack", external: ["ringlet"], included: ["node_modules/@lmdb/**"] },
+  { flag: "--turbopack", external: [] },
+  { flag: "--webpack", external: [] },
+  { flag: "--turbopack", external: ["ringlet"] },
 ])(
-  "next build $flag builds an application with $external as external packages, and includes $included",
+  "next build $flag builds an application with $external as external packages",
   { timeout: 600_000 },
-  async ({ flag, external, included }, context) => {
+  async ({ flag, external }, context) => {
     const { folder, remove } = nextProject(context);
     copyFileSync(FEATURES_FILE, join(folder, "features.mjs"));
     writeFileSync(join(folder, "app/route.js"), ROUTE);
@@ -79,7 +78,6 @@ it.for([
     const config = JSON.stringify({
       output: "standalone",
       serverExternalPackages: external,
-      outputFileTracingIncludes: { "/**": included },
     });
     writeFileSync(join(folder, "next.config.mjs"), `export default ${config};\n`);
     await nextBuild(folder, flag);
@@ -92,9 +90,7 @@ it.for([
       const [port] = await freePorts(1);
       const env = { ...QUIET, HOSTNAME: "127.0.0.1", PORT: `${port}`, DATA_FOLDER };
       const server = startRinglet([], { main: join(output, "server.js"), env });
-      expect(await responseOf(server, port!)).toEqual(
-        included.length === 0 ? expected : { ...expected, memberData: "value" },
-      );
+      expect(await responseOf(server, port!)).toEqual(expected);
       server.process.kill("SIGKILL");
     }
   },

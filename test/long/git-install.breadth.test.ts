@@ -139,7 +139,7 @@ it.for(["pnpm 10", "pnpm 12"] as const)(
   async (manager, context) => {
     const { folder, write, manage, refusalOf } = projectOf(context, manager);
     const key = /"ringlet@git[^"]+"/.exec(await refusalOf("add", address))![0];
-    const others = "  lmdb: false\n  msgpackr-extract: false\n";
+    const others = "  msgpackr-extract: false\n";
     write(
       "pnpm-workspace.yaml",
       manager === "pnpm 10"

@@ -63,8 +63,7 @@ it.for(breadth(["tcp"], ["tcp", "websocket"]))(
 );
 
 it("a standalone node on Deno persists its data without the permission for native code", async (context) => {
-  const rights = DATA_RIGHTS.filter((right) => right !== "--allow-ffi");
-  const deno = inDeno(context, installed.folder, rights);
+  const deno = inDeno(context, installed.folder, DATA_RIGHTS);
   const flags = ["--data", join(installed.folder, "data", "standalone")];
   for (const starts of ["1", "2"]) {
     const node = await startNode({ ...deno, flags, main: join(ringlet, "dist/cli/main.js") });

@@ -11,7 +11,7 @@ import { freePorts } from "../system/helpers/cluster-harness.ts";
 import { senderTo } from "../system/helpers/full-node.ts";
 import { startNode } from "../system/helpers/harness.ts";
 import { newDirectory } from "../system/helpers/killed-under-load.ts";
-import { FORMATS, hasRecordsFile, PREVIOUS, RELEASES, releasedMain } from "./package/released.ts";
+import { FORMATS, PREVIOUS, RELEASES, releasedMain } from "./package/released.ts";
 import {
   EXPECTED,
   READS,
@@ -102,11 +102,11 @@ it.for(CASES)(
       await node.stop("SIGKILL");
     }
 
-    // A directory keeps its kind of records file, and only its owner can read it.
+    // The records are converted, and only the owner of the directory can read it.
     const names = readdirSync(data);
-    expect(names.includes("ringlet.records")).toBe(
-      mode === "standalone" && hasRecordsFile(release),
-    );
+    const records = names.filter((name) => name.startsWith("ringlet."));
+    expect(records).toEqual(["ringlet.mdb", "ringlet.records"]);
+    expect(statSync(join(data, "ringlet.mdb")).size).toBeLessThan(4096);
     const paths = [data, ...names.map((name) => join(data, name))];
     expect(paths.filter((path) => (statSync(path).mode & 0o077) !== 0)).toEqual([]);
   },

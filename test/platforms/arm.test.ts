@@ -51,15 +51,13 @@ it("runs Lua and JSON in a standalone node, whose directory moves between ARM an
   }
 });
 
-it("restarts a strict member on ARM, with LMDB, beside two members on x64", async () => {
+it("restarts a strict member on ARM beside two members on x64", async () => {
   // An emulated member is too slow for the default election timeout.
   const flags = (host: number) =>
     `--peers 10.0.0.1,10.0.0.2,10.0.0.3 --group-election 3000 --data /var/lib/member${host}`;
   for (const host of [2, 3]) await start(host, "x64", flags(host));
   await start(1, "arm64", flags(1));
   await answers(1, "readyz");
-  const pid = await run("systemctl show --value -p MainPID node1");
-  expect(await run(`cat /proc/${pid}/maps`)).toContain("lmdb-linux-arm64");
 
   const load = await Load.start(urlOf(1));
   await load.survives("the restart of an emulated member", async () => {

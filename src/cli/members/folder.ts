@@ -18,8 +18,8 @@ import {
   SUPERVISOR_LOCK,
 } from "../../runtime/node/disk/directory-lock.ts";
 import { fileIdOf } from "../../runtime/node/disk/disk-folder.ts";
-import { LMDB_FILE } from "../../runtime/node/disk/lmdb-persistence.ts";
 import { LockGuard } from "../../runtime/node/disk/lock-guard.ts";
+import { isDataFolder } from "../../runtime/node/disk/placeholder.ts";
 import { renameSync } from "../../runtime/node/files/busy-files.ts";
 import { replaceFile } from "../../runtime/node/files/replace-file.ts";
 import { CannotServeError } from "../refusals.ts";
@@ -84,7 +84,7 @@ export class MembersFolder {
     if (members < needed) throw tooFewMembers(this.path, needed, members);
     // In a cluster, a member copies its keys from the other machines.
     if (this.#contents?.isAlone !== true || acceptsLoss) return;
-    const lost = this.placed.find((index) => !existsSync(join(this.pathOf(index), LMDB_FILE)));
+    const lost = this.placed.find((index) => !isDataFolder(this.pathOf(index)));
     if (lost === undefined) return;
     throw new CannotServeError(
       `the data of member ${lost} is missing from ${this.pathOf(lost)}; nothing was changed. Restore that directory, or start once with --accept-data-loss yes to go on without its keys`,

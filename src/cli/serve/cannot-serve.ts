@@ -24,7 +24,7 @@ export function cannotServe(error: unknown, options?: Storage): unknown {
 }
 
 /** Matches the errors that another directory, or none, would avoid without hiding stored data. */
-const UNUSABLE = /^(DATA_IN_USE|DATA_FOREIGN|DATA_MEMBERS|DISK_FAILED|LMDB_MISSING)$/;
+const UNUSABLE = /^(DATA_IN_USE|DATA_FOREIGN|DATA_MEMBERS|DISK_FAILED)$/;
 
 function isAboutFolder(error: unknown, folder: string): error is Error {
   if (error instanceof RingletError) return UNUSABLE.test(error.code);

@@ -38,7 +38,7 @@ export function createNode<F extends AnyFormat = "bytes">(
  * - BAD_SETTING: an option is unknown or invalid.
  * - BAD_CONF_FILE: `confFile` cannot be read or has errors. The message names each file and line.
  * - LISTEN_*: the node cannot listen on an address.
- * - DATA_*, DISK_*, LMDB_MISSING: the data directory cannot be used.
+ * - DATA_*, DISK_*: the data directory cannot be used.
  * - BUCKET_*: the bucket cannot be used. While it is unavailable, or is the home of another
  *   process, the call waits instead. `signal` cancels the wait.
  * - TLS_*: a certificate or key cannot be used.

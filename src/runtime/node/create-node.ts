@@ -189,7 +189,6 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       : await import("./disk/data-folder.ts").then(({ openDataFolder }) =>
           openDataFolder(folder, {
             log,
-            isStandalone: member === undefined,
             hasOthers: member?.hasOthers() ?? false,
             acceptsLoss: wanted.get("acceptDataLoss"),
             canImport: firstStart !== undefined,

@@ -22,8 +22,6 @@ export interface Disk {
    * except the table. Undefined if there is no such database.
    */
   readonly recordsTransaction?: number | undefined;
-  /** True if that database is a records file instead of LMDB. */
-  readonly hasRecordsFile?: boolean | undefined;
   /** The random ID that this database has stored. The manifest repeats it. */
   readonly directoryId?: string | undefined;
   /**

@@ -28,7 +28,7 @@ export const WITHOUT_PACKAGES = {
   collection: "key,value",
   console: "script, +PONG",
   data: "default,start-1",
-  memberData: expect.stringMatching(/^LMDB_MISSING: .*cluster member.*npm install lmdb/),
+  memberData: "value",
 };
 
 /** The result of the second run on the same data. */
@@ -37,10 +37,7 @@ export const RESTARTED = { ...WITHOUT_PACKAGES, data: "default,start-1,start-2" 
 /** Bundles the module `entry` into `folder`, and resolves to the file to run. */
 export type Bundler = (entry: string, folder: string) => Promise<string>;
 
-/**
- * Checks that all features work in the bundle, also after a restart on its data. A member's data
- * directory works once lmdb is installed, unless the bundle is an executable.
- */
+/** Checks that all features work in the bundle, also after a restart on its data. */
 export async function checkBundler(bundle: Bundler, { isExecutable = false } = {}): Promise<void> {
   const source = testDirectory();
   copyFileSync(FEATURES_FILE, join(source, "features.mjs"));
@@ -55,8 +52,7 @@ export async function checkBundler(bundle: Bundler, { isExecutable = false } = {
     return JSON.parse(stdout);
   };
   expect(await run()).toEqual(WITHOUT_PACKAGES);
-  if (!isExecutable) link(output, "lmdb", join(ROOT, "node_modules/lmdb"));
-  expect(await run()).toEqual(isExecutable ? RESTARTED : { ...RESTARTED, memberData: "value" });
+  expect(await run()).toEqual(RESTARTED);
 }
 
 function link(folder: string, name: string, target: string): void {

@@ -50,6 +50,16 @@ export function installPackage({ readOnly = false } = {}): InstalledPackage {
   };
 }
 
+/** Installs the package into a new folder, without optional packages and install scripts. */
+export function installWithoutOptional(): Pick<InstalledPackage, "folder" | "remove"> {
+  const shared = sharedInstallation();
+  const folder = mkdtempSync(join(tmpdir(), "ringlet-package-"));
+  writeFileSync(join(folder, "package.json"), '{ "private": true }\n');
+  const flags = ["--omit=optional", "--ignore-scripts", "--prefer-offline", "--no-audit"];
+  npm(folder, "install", ...flags, join(shared.folder, "project", shared.filename));
+  return { folder, remove: () => rmSync(folder, { recursive: true, force: true }) };
+}
+
 /** Returns the files that the package contains, as a map from their names in it to their paths. */
 export function packagedFiles(): Map<string, string> {
   return new Map(sharedInstallation().files.map((path) => [path, join(ROOT, path)]));

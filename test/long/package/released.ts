@@ -37,10 +37,6 @@ export const RELEASES = Object.keys(FORMATS) as Release[];
 export const hasFilters = (release: Release): boolean =>
   FORMATS[release].ringFormat >= RING_FORMAT.bloomFilters;
 
-/** Returns true if a release gives a new standalone directory a records file instead of LMDB. */
-export const hasRecordsFile = (release: Release): boolean =>
-  RELEASES.indexOf(release) >= RELEASES.indexOf("23ea5052");
-
 /** Matches the error of a release that is started on a data directory with a newer format. */
 export const REFUSES_DIRECTORY = /(later release|has switched to ring format).*nothing was changed/;
 

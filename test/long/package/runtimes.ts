@@ -36,7 +36,7 @@ const BUN_ENGINE = breadth<Runtime["env"]>({ BUN_JSC_useFTLJIT: "0", BUN_JSC_use
 
 /** The Deno permissions that a node needs, without and with persistence. */
 export const NODE_RIGHTS = ["--allow-net", "--allow-read", "--allow-env", "--allow-sys"];
-export const DATA_RIGHTS = [...NODE_RIGHTS, "--allow-write", "--allow-ffi"];
+export const DATA_RIGHTS = [...NODE_RIGHTS, "--allow-write"];
 
 /**
  * Returns a runtime that runs a program in Deno with the permissions in `rights` and no remote

@@ -15,6 +15,8 @@ export const CURRENT = join(import.meta.dirname, "../../../dist/cli/main.js");
 export interface UpgradedRing {
   readonly cluster: Cluster;
   readonly members: readonly [ClusterMember, ClusterMember, ClusterMember];
+  /** The data directories of the members. */
+  readonly folders: readonly string[];
   /** Stops a member if it runs, starts it as `main`, and waits until the cluster is connected. */
   restart(member: ClusterMember, main: string): Promise<void>;
 }
@@ -43,6 +45,7 @@ export async function startUpgradedRing(
   return {
     cluster,
     members,
+    folders,
     async restart(member, program) {
       if (member.runs) await member.stop();
       link(members.indexOf(member), program);

@@ -83,8 +83,7 @@ part_npm() {
   for cpu in x64 arm64; do
     rm -rf "$project"/{node_modules,package-lock.json}
     node -p 'const [own, app] = ["./package.json", "./deploy/app/package.json"].map(require);
-      JSON.stringify({ dependencies: { ...own.dependencies, ...app.dependencies },
-        optionalDependencies: own.optionalDependencies })' > "$project/package.json"
+      JSON.stringify({ dependencies: { ...own.dependencies, ...app.dependencies } })' > "$project/package.json"
     "${npm[@]}" install --cpu=$cpu
   done
   rm -r "$project"

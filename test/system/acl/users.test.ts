@@ -1,6 +1,6 @@
 // ACL users as applications and operators meet them, in every mode.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -137,9 +137,7 @@ describe("a cluster", () => {
       "admin",
       "default",
     ]);
-    for (const name of readdirSync(join(root, "m1")).filter((file) => file.endsWith(".mdb"))) {
-      expect(readFileSync(join(root, "m1", name), "latin1")).not.toMatch(/[">]root/);
-    }
+    expect(readFileSync(join(root, "m1", "ringlet.records"), "latin1")).not.toMatch(/[">]root/);
   });
 
   it.each([

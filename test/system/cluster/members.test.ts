@@ -20,7 +20,7 @@ import type { MemberDescription, RingDescription } from "../../../src/ring/repor
 import { nodeLinkCrypto } from "../../../src/runtime/node/cluster/link-crypto.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
-import { openLmdb } from "../../../src/runtime/node/disk/lmdb-persistence.ts";
+import { openDataFolder } from "../../../src/runtime/node/disk/data-folder.ts";
 import { turnEnds } from "../../../src/runtime/node/net/end-of-turn.ts";
 import { tcpTransport } from "../../../src/runtime/node/net/tcp-transport.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
@@ -209,17 +209,19 @@ it("a member with a disk knows the membership after a restart, although no peer 
     const other = ring!.members.of(members.find((member) => member !== self)!);
     return { life: other.life, incarnation: ring!.members.membership.table.self.incarnation };
   };
-  const keptOnce = await openLmdb(directory);
-  const once = await memberHere(foreign, seeds, keptOnce);
+  const open = () =>
+    openDataFolder(directory, { log: SILENT, hasOthers: true, acceptsLoss: false });
+  const keptOnce = await open();
+  const once = await memberHere(foreign, seeds, keptOnce.persistence);
   await until(() => knowledgeOf(once).life === "active");
   const before = knowledgeOf(once).incarnation;
   await once.close();
   await keptOnce.close();
   await served.kill();
 
-  const kept = await openLmdb(directory);
+  const kept = await open();
   onTestFinished(() => kept.close());
-  const again = await memberHere(foreign, seeds, kept);
+  const again = await memberHere(foreign, seeds, kept.persistence);
   expect(knowledgeOf(again)).toEqual({ life: "active", incarnation: before + 1 });
   await again.close();
 });

@@ -1,6 +1,6 @@
 // Preloaded into a node to fail its calls of node:fs below the directory FAULT_ROOT. The file
 // FAULT_RULE has the current Fault (see machines.ts), and is read before each call. Events are
-// appended to the file FAULT_EVENTS. LMDB makes its calls in native code, so they are not affected.
+// appended to the file FAULT_EVENTS.
 const fs = require("node:fs");
 const { syncBuiltinESMExports } = require("node:module");
 const { constants } = require("node:os");

@@ -41,7 +41,6 @@ it("processes share a data directory with a long path on macOS", async ({ skip }
   skip(process.platform === "win32", "processes do not share a directory on Windows");
   const data = join(temporaryFolder(), "long name ".repeat(15), "data");
   const script = `
-    await import("lmdb");
     Object.defineProperty(process, "platform", { value: "darwin" });
     const { joinCluster } = await import("ringlet/node");
     const options = { data: ${JSON.stringify(data)} };

@@ -124,7 +124,7 @@ it("a member of three has the same data as the others, whichever bit is flipped 
   for (const member of members) expect(await member.ask("open")).toEqual({ done: null });
   let last = members[2]!;
   let copied = 0;
-  for (const name of ["ringlet.mdb", "ringlet.mdb", "ringlet.mdb", "changes", "manifest"]) {
+  for (const name of ["ringlet.records", "changes", "manifest"]) {
     for (const value of ["old", `${name} ${copied}`]) {
       expect(await members[0]!.ask("write", { keys: KEYS, value })).toEqual({ done: null });
     }

@@ -24,7 +24,7 @@ import type { Scripts } from "../../../scripts/scripts.ts";
 import { DataDamage } from "../../../store/disk/damage.ts";
 import type { Disk } from "../../../store/disk/disk.ts";
 import { persistedFiles } from "../../../store/disk/files.ts";
-import { knownTransaction, Manifest, readManifest } from "../../../store/disk/manifest.ts";
+import { Manifest, readManifest } from "../../../store/disk/manifest.ts";
 import { storedOwner } from "../../../store/disk/stored-owner.ts";
 import { AREA, type Persistence } from "../../../store/persistence.ts";
 import { RECORDS_FILE } from "../../../store/records-file/record-entries.ts";
@@ -36,10 +36,8 @@ import { assignDirectoryId, checkDirectoryId } from "./directory-id.ts";
 import { type DirectoryLock, LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import { DiskFolder } from "./disk-folder.ts";
 import { ImportRecord } from "./import-record.ts";
-import { syncedTransaction } from "./lmdb-check.ts";
-import { LMDB_FILE } from "./lmdb-persistence.ts";
-import { openRecords } from "./lmdb-records.ts";
-import { chooseRecordsFile, openRecordsFile } from "./records-file.ts";
+import { isDataFolder, LMDB_FILE } from "./placeholder.ts";
+import { openRecordsFile } from "./records-file.ts";
 import { finishReplacement, type Replacement } from "./replacement.ts";
 
 export interface DataFolder {
@@ -74,8 +72,6 @@ export interface DataFolder {
 
 export interface DataFolderOptions {
   readonly log: Logger;
-  /** True if the node is not a cluster member. A new directory then needs no LMDB. */
-  readonly isStandalone?: boolean;
   /** True if the cluster has other members, from which the metadata can be recovered. */
   readonly hasOthers: boolean;
   /** True if the node should start with whatever data is still readable. */
@@ -99,7 +95,7 @@ export const IGNORED_ENTRIES =
 
 /**
  * Opens `folder`, and creates it if necessary. Throws DataDamage, or RingletError DATA_IN_USE,
- * DATA_FOREIGN, DATA_MEMBERS, DATA_NEWER, DISK_FAILED, LMDB_MISSING or REDIS_IMPORT_UNFINISHED.
+ * DATA_FOREIGN, DATA_MEMBERS, DATA_NEWER, DISK_FAILED, DISK_FULL or REDIS_IMPORT_UNFINISHED.
  */
 export async function openDataFolder(
   folder: string,
@@ -176,54 +172,37 @@ export function refuseUnfinishedImport(folder: string): void {
 async function openLocked(
   folder: string,
   lock: DirectoryLock,
-  { log, isStandalone = false, hasOthers, acceptsLoss, canImport }: DataFolderOptions,
+  { log, hasOthers, acceptsLoss, canImport }: DataFolderOptions,
 ): Promise<DataFolder> {
   if (!canImport) refuseUnfinishedImport(folder);
-  const path = join(folder, LMDB_FILE);
   const hasPendingSnapshot = isPresent(join(folder, PENDING_SNAPSHOT));
   const disk = new DiskFolder(folder);
   disk.noteLogs();
   const found = readManifest(disk);
-  const hasRecordsFile = chooseRecordsFile(disk, found, isStandalone);
-  const isFirst = !isPresent(path);
+  const isFirst = !isDataFolder(folder);
   let hasBegun = false;
   let held: Pick<DirectoryLock, "release"> = lock;
-  const noteLmdb = () => {
-    const transaction = syncedTransaction(path);
-    disk.records = () => ({ transaction });
-  };
-  const noteTransaction = async () => {
-    if (!hasRecordsFile) noteLmdb();
-    await new Manifest(disk).save({});
-  };
-  const parts = {
+  const file = await openRecordsFile(disk, found, {
     log,
     acceptsLoss,
-    transaction: knownTransaction(found),
+    isBackedUp: hasOthers,
     closed: async () => {
       // A failure is harmless: the manifest then keeps an older transaction ID.
-      if (hasBegun && !disk.checkLost()) await noteTransaction().catch(() => {});
+      if (hasBegun && !disk.checkLost()) await noteTransaction(disk).catch(() => {});
       await held.release();
     },
-  };
-  const persistence = hasRecordsFile
-    ? await openRecordsFile(disk, parts)
-    : guardWrites(await openRecords({ ...parts, folder, isBackedUp: hasOthers }), disk);
-  const records = { disk, persistence, name: hasRecordsFile ? RECORDS_FILE : LMDB_FILE };
+  });
+  const { persistence, isConverted } = file;
+  const records = { disk, persistence, name: isConverted ? LMDB_FILE : RECORDS_FILE };
   let wasMarked: Uint8Array | undefined;
   try {
     disk.anchorTo(LMDB_FILE);
     held = disk.guard(lock, log);
     await checkDirectoryId(records, found, { acceptsLoss, log });
-    if (!hasRecordsFile) {
-      noteLmdb();
-      await disk.sync(LMDB_FILE);
-      if (isFirst) await persistence.write([{ kind: "put", ...CREATED }], false);
-    }
     wasMarked = await persistence.get(MARK.key);
     const isUnused =
       wasMarked === undefined &&
-      (hasRecordsFile || (await persistence.get(CREATED.key)) !== undefined);
+      (!isConverted || (await persistence.get(CREATED_KEY)) !== undefined);
     // Without a manifest, only the marker record shows that table files are missing.
     if (!isUnused && found.state === "none" && persistedFiles(disk.names()).length === 0) {
       const mayContinue = wasMarked === undefined || hasOthers || acceptsLoss;
@@ -248,6 +227,7 @@ async function openLocked(
     persistFunctions: (scripts) => persistFunctions(scripts, persistence),
     begun: async () => {
       hasBegun = true;
+      file.begun();
       try {
         restrictModes(folder, log);
       } catch (cause) {
@@ -264,13 +244,7 @@ async function openLocked(
       const aside = await setOldFilesAside(folder, refillsSince !== undefined).catch((cause) => {
         throw unusable(folder, cause);
       });
-      await persistence.write(
-        [
-          { kind: "delete", key: MARK.key },
-          { kind: "put", ...CREATED },
-        ],
-        false,
-      );
+      await persistence.write([{ kind: "delete", key: MARK.key }], false);
       if (refillsSince === undefined) await rollback.forgetOldRecords(persistence);
       else await rollback.forgetOldTable(persistence, refillsSince);
       log.warn(
@@ -285,20 +259,8 @@ async function openLocked(
   };
 }
 
-/** Makes LMDB, which does not write through `disk`, refuse writes whenever `disk` does. */
-function guardWrites(lmdb: Persistence, disk: DiskFolder): Persistence {
-  return {
-    get: (key) => lmdb.get(key),
-    scan: (from, to, limits) => lmdb.scan(from, to, limits),
-    write: async (changes, sync) => {
-      disk.refuseIfContested();
-      await lmdb.write(changes, sync);
-      disk.refuseIfContested();
-    },
-    sync: () => lmdb.sync(),
-    usedBytes: () => lmdb.usedBytes(),
-    close: () => lmdb.close(),
-  };
+async function noteTransaction(disk: Disk): Promise<void> {
+  await new Manifest(disk).save({});
 }
 
 /** Removes access for other users, which directories from older releases and copies may grant. */
@@ -352,9 +314,9 @@ function reportMissingTable(folder: string, log: Logger, mayContinue: boolean): 
 const MARK = { key: Uint8Array.of(AREA.identity), value: Uint8Array.of(2) };
 /**
  * Without MARK, this record indicates that every start failed before it created table files. Only
- * LMDB needs it, because the first release wrote no MARK.
+ * an LMDB database has it, because the first release wrote no MARK.
  */
-const CREATED = { key: Uint8Array.of(AREA.identity, 0xff), value: Uint8Array.of(1) };
+const CREATED_KEY = Uint8Array.of(AREA.identity, 0xff);
 
 /**
  * Creates a directory and its parents. mkdirSync() with `recursive` is avoided, because it never

@@ -15,16 +15,17 @@ import { DataDamage } from "../../../store/disk/damage.ts";
 import { damagedName } from "../../../store/disk/files.ts";
 import type { FoundManifest } from "../../../store/disk/manifest.ts";
 import { AREA, type Change, type Persistence } from "../../../store/persistence.ts";
+import { RECORDS_FILE } from "../../../store/records-file/record-entries.ts";
 import type { DiskFolder } from "./disk-folder.ts";
 
 export interface OpenedRecords {
   readonly disk: DiskFolder;
   readonly persistence: Persistence;
-  /** The name of the file that holds the records. */
+  /** The name of the file from which the records were read. */
   readonly name: string;
 }
 
-/** LMDB has no checksums. With two copies, a flipped bit does not make the records look foreign. */
+/** Records from LMDB had no checksums. With two copies, a flipped bit does not make them look foreign. */
 const ID_KEYS = [Uint8Array.of(AREA.identity, 0xfd), Uint8Array.of(AREA.identity, 0xfe)];
 const DIRECTORY_ID_BYTES = 16;
 const ALL_AREAS = { from: Uint8Array.of(0), to: Uint8Array.of(0xff) };
@@ -53,8 +54,8 @@ export async function checkDirectoryId(
   }
   const what = `${disk.place}/${name} belongs to another data directory than the manifest beside it`;
   if (!acceptsLoss) throw new DataDamage("DATA_FOREIGN", what);
-  const aside = damagedName(name, disk.names());
-  copyFileSync(join(disk.place, name), join(disk.place, aside), constants.COPYFILE_FICLONE);
+  const aside = damagedName(RECORDS_FILE, disk.names());
+  copyFileSync(join(disk.place, RECORDS_FILE), join(disk.place, aside), constants.COPYFILE_FICLONE);
   await disk.sync(aside);
   await disk.syncNames();
   await storeId(records, expected, [{ kind: "clear", ...ALL_AREAS }]);

@@ -17,7 +17,6 @@ import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { Disk, DiskFile } from "../../../store/disk/disk.ts";
 import { DiskMeter, type FileMeter } from "../../../store/disk/disk-meter.ts";
-import type { RecordsContents } from "../../../store/disk/manifest.ts";
 import { removeSync, renameSync, whileBusy } from "../files/busy-files.ts";
 import { isOutOfDescriptors, tooManyOpenFiles } from "../files/file-errors.ts";
 import { performance } from "../real-time.ts";
@@ -28,7 +27,8 @@ import { LockGuard } from "./lock-guard.ts";
 
 export class DiskFolder implements Disk {
   readonly place: string;
-  records: (() => RecordsContents) | undefined;
+  /** Returns the last durable transaction of the records file. */
+  records: (() => number) | undefined;
   directoryId: string | undefined;
   readonly meter = new DiskMeter({ monotonic: () => performance.now() });
   #boot: { readonly id: string | undefined } | undefined;
@@ -47,11 +47,7 @@ export class DiskFolder implements Disk {
   }
 
   get recordsTransaction(): number | undefined {
-    return this.records?.().transaction;
-  }
-
-  get hasRecordsFile(): boolean {
-    return this.records?.().isFile === true;
+    return this.records?.();
   }
 
   /** `folder` must already exist. */

@@ -1,6 +1,5 @@
 /**
- * Reads an LMDB file without using LMDB. LMDB maps the file into memory, and a damaged page can
- * make it abort the process or overwrite live data.
+ * Reads the pages of an LMDB file, as releases up to 0.9.0 have written it.
  *
  * The format is that of the `lmdb` package on 64-bit machines, in native byte order. Each page is
  * `pageBytes` long and starts with 24 bytes:
@@ -30,7 +29,7 @@
  * branch page, a 48-bit child page number replaces the length and flags. An overflow value is
  * replaced by its first page, its transaction and its page count.
  */
-import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { endianness } from "node:os";
 import { whileBusy } from "../files/busy-files.ts";
 
@@ -83,8 +82,8 @@ export class LmdbPages {
   readonly size: number;
   #pageBytes = 0;
 
-  constructor(path: string, flags: "r" | "r+" = "r") {
-    this.#file = whileBusy(path, () => openSync(path, flags));
+  constructor(path: string) {
+    this.#file = whileBusy(path, () => openSync(path, "r"));
     this.size = fstatSync(this.#file).size;
   }
 
@@ -113,16 +112,6 @@ export class LmdbPages {
       }
     }
     return headers;
-  }
-
-  /** Overwrites the header `to` with the state of `from`, and syncs the file. */
-  copyHeader(from: Header, to: Header, transaction = from.transaction): void {
-    // The state follows the magic number, the version and an address.
-    const start = 16;
-    const state = this.read(from.at + HEAD_BYTES + start, 144 - start)!;
-    state.setBigInt64(128 - start, BigInt(transaction), this.#isLittle);
-    writeSync(this.#file, state, 0, state.byteLength, to.at + HEAD_BYTES + start);
-    fdatasyncSync(this.#file);
   }
 
   #header(page: number, isWhole: boolean): Header {

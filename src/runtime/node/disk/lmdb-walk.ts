@@ -33,17 +33,20 @@ interface Bounds {
 
 type Found = (key: Uint8Array, value: () => Uint8Array) => void;
 
-/** Throws BrokenPage if the state that `header` describes is not safe for LMDB to open. */
+/** Throws BrokenPage if the state that `header` describes is damaged. */
 export function walk(pages: LmdbPages, header: Header): void {
   new Walk(pages, header, undefined).run();
 }
 
-/** Calls `found` for each readable entry, and `broken` for each damaged part. */
-export function walkWhatIsThere(
+/**
+ * Calls `found` for each readable entry, and `broken` for each damaged part. Without `broken`, the
+ * first damage is thrown.
+ */
+export function walkEntries(
   pages: LmdbPages,
   header: Header,
   found: Found,
-  broken: (error: BrokenPage) => void,
+  broken?: (error: BrokenPage) => void,
 ): void {
   new Walk(pages, header, broken).readEntries(found);
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { RECORDS_FILE } from "../../../store/records-file/record-entries.ts";
 import { renameSync } from "../files/busy-files.ts";
 import { DiskFolder } from "./disk-folder.ts";
-import { LMDB_FILE } from "./lmdb-persistence.ts";
+import { LMDB_FILE } from "./placeholder.ts";
 
 const TABLE_FILES = /^(table-|changes-|manifest)/;
 const DATA_FILES = /^(table-|changes-|strict-|manifest)/;

@@ -1,100 +1,97 @@
-/**
- * Opens ringlet.records, which a new standalone node has instead of an LMDB database.
- *
- * Such a directory has a placeholder under the name of the LMDB file. Release 0.1.0 reads no manifest,
- * and the others read none that is missing or damaged. They refuse the placeholder as a truncated
- * database, whereas they would take a missing file for a first start, and serve without ACL users.
- */
-import { areEqualBytes } from "../../../base/compare-bytes.ts";
-import { fromLatin1 } from "../../../base/latin1.ts";
+/** Opens ringlet.records, which holds everything in a data directory except the table. */
 import type { DiskFile } from "../../../store/disk/disk.ts";
-import { DRAFT_END, persistedFiles, UNUSED_END } from "../../../store/disk/files.ts";
-import { recreateFile } from "../../../store/disk/leftovers.ts";
-import type { FoundManifest } from "../../../store/disk/manifest.ts";
+import { type FoundManifest, knownTransaction } from "../../../store/disk/manifest.ts";
 import type { Persistence } from "../../../store/persistence.ts";
 import { FilePersistence } from "../../../store/records-file/file-persistence.ts";
 import { RECORDS_FILE } from "../../../store/records-file/record-entries.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import type { DiskFolder } from "./disk-folder.ts";
-import { LMDB_FILE } from "./lmdb-persistence.ts";
-import type { RecordsOptions } from "./lmdb-records.ts";
+import type { RecoveryOptions } from "./lmdb-conversion.ts";
+import { CONVERTED_FILE, LMDB_FILE, placePlaceholder, stateOfLmdbFile } from "./placeholder.ts";
 
-/** Release 0.1.0 needs at least 160 bytes, with LMDB's magic number at byte 24. */
-const PLACEHOLDER =
-  "This is not a database.\n\xde\xc0\xef\xbe\n" +
-  "This directory has version 8 or later, and stores its records in ringlet.records.\n" +
-  "This file keeps Ringlet 0.7.0 and earlier from opening the directory.\n";
-/** An LMDB file has at least two pages of this size. */
-const LMDB_PAGE_BYTES = 4096;
+export interface RecordsOptions extends RecoveryOptions {
+  /** Called after the file has been closed. */
+  closed(): Promise<void>;
+}
+
+export interface RecordsFile {
+  readonly persistence: Persistence;
+  /** True if the records were read from an LMDB database. */
+  readonly isConverted: boolean;
+  /**
+   * Called when the node has started. Until then, closing unchanged records restores the LMDB
+   * database, because a refused start changes nothing.
+   */
+  begun(): void;
+}
 
 /**
- * Returns true if the directory has a records file or should get one, and false for LMDB. A member
- * sets aside the records of a directory without keys, as a failed standalone start leaves it.
+ * Opens, converts or creates the records file, and writes the placeholder. Rejects with DataDamage,
+ * or with the errors of the disk.
  */
-export function chooseRecordsFile(
-  disk: DiskFolder,
-  manifest: FoundManifest,
-  isStandalone: boolean,
-): boolean {
-  // A backup may have been copied over a directory of the other kind, so the manifest comes first.
-  if (manifest.state === "whole") return manifest.contents.records?.isFile === true;
-  const names = disk.names();
-  const lmdb = stateOfLmdbFile(disk);
-  const hasTable = manifest.state !== "none" || persistedFiles(names).length > 0;
-  if (lmdb === "database") return false;
-  if (lmdb !== "placeholder" && !names.includes(RECORDS_FILE)) {
-    return isStandalone && lmdb === "missing" && !hasTable;
-  }
-  if (isStandalone || hasTable) return true;
-  if (lmdb !== "missing") disk.remove(LMDB_FILE);
-  if (names.includes(RECORDS_FILE)) disk.rename(RECORDS_FILE, `${RECORDS_FILE}${UNUSED_END}`);
-  return false;
-}
-
-/** Opens or creates the records file and the placeholder. Rejects like FilePersistence.open(). */
 export async function openRecordsFile(
   disk: DiskFolder,
-  { log, acceptsLoss, transaction, closed }: Omit<RecordsOptions, "folder" | "isBackedUp">,
-): Promise<Persistence> {
-  const lmdb = stateOfLmdbFile(disk);
+  manifest: FoundManifest,
+  options: RecordsOptions,
+): Promise<RecordsFile> {
+  const { log, isBackedUp, acceptsLoss } = options;
+  let conversion = needsConversion(disk, manifest, isBackedUp)
+    ? new (await import("./lmdb-conversion.ts")).LmdbConversion(disk, manifest, options)
+    : undefined;
+  let persistence: FilePersistence | undefined;
   let placeholder: DiskFile | undefined;
-  const persistence = await FilePersistence.open({
-    disk,
-    runtime: nodeRuntime,
-    log,
-    acceptsLoss,
-    // The placeholder is created after the records file, so it shows that the file has existed.
-    least: transaction ?? (lmdb === "missing" ? undefined : 0),
-    closed: async () => {
-      placeholder?.close();
-      await closed();
-    },
-  });
+  const closed = async () => {
+    placeholder?.close();
+    await conversion?.undoIfUnused(persistence?.transaction);
+    await options.closed();
+  };
   try {
-    if (lmdb === "missing" || lmdb === "damaged") await writePlaceholder(disk);
+    await conversion?.run();
+    // The placeholder is created after the records file, so it shows that the file has existed.
+    const least = knownTransaction(manifest) ?? (disk.names().includes(LMDB_FILE) ? 0 : undefined);
+    const parts = { disk, runtime: nodeRuntime, log, isBackedUp, acceptsLoss, least, closed };
+    const opened = await FilePersistence.open(parts);
+    persistence = opened;
+    await placePlaceholder(disk);
     // See DiskFolder.anchorTo().
     placeholder = disk.open(LMDB_FILE);
+    disk.records = () => opened.transaction;
   } catch (error) {
-    await persistence.close();
-    throw error;
+    await (persistence?.close() ?? conversion?.undoIfUnused(undefined));
+    throw conversion?.explain(error) ?? error;
   }
-  disk.records = () => ({ transaction: persistence.transaction, isFile: true });
-  return persistence;
+  return {
+    persistence,
+    isConverted: conversion !== undefined,
+    begun() {
+      if (conversion !== undefined) {
+        log.info("Converted the LMDB database of the data directory to a records file.", {
+          file: `${disk.place}/${RECORDS_FILE}`,
+        });
+      }
+      conversion = undefined;
+      removeLmdbFiles(disk);
+    },
+  };
 }
 
-function stateOfLmdbFile(disk: DiskFolder): "missing" | "database" | "placeholder" | "damaged" {
-  if (!disk.names().includes(LMDB_FILE)) return "missing";
-  const size = disk.size(LMDB_FILE);
-  if (size >= LMDB_PAGE_BYTES) return "database";
-  const bytes = new Uint8Array(size);
-  disk.read(LMDB_FILE, 0, bytes);
-  return areEqualBytes(bytes, fromLatin1(PLACEHOLDER)) ? "placeholder" : "damaged";
+/** Returns true if the directory has its records in an LMDB database, or should have. */
+function needsConversion(disk: DiskFolder, manifest: FoundManifest, isBackedUp: boolean): boolean {
+  const records = manifest.state === "whole" ? manifest.contents.records : undefined;
+  const state = stateOfLmdbFile(disk);
+  const hasFile = disk.names().includes(RECORDS_FILE);
+  // A backup may have been copied over a directory of the other kind, so the manifest decides.
+  if (state === "database") return !(hasFile && records?.isFile === true);
+  if (hasFile || records?.isFile === true) return false;
+  return state === "missing" ? records !== undefined && !isBackedUp : state === "damaged";
 }
 
-async function writePlaceholder(disk: DiskFolder): Promise<void> {
-  const draft = `${LMDB_FILE}${DRAFT_END}`;
-  const file = recreateFile(disk, draft, fromLatin1(PLACEHOLDER));
-  await file.sync().finally(() => file.close());
-  disk.rename(draft, LMDB_FILE);
-  await disk.syncNames();
+function removeLmdbFiles(disk: DiskFolder): void {
+  try {
+    for (const name of disk.names()) {
+      if (name === CONVERTED_FILE || name === `${LMDB_FILE}-lock`) disk.remove(name);
+    }
+  } catch {
+    // Nothing reads these files, and the next start removes them.
+  }
 }

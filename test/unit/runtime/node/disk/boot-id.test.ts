@@ -6,7 +6,6 @@ import os from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { bootId } from "../../../../../src/runtime/node/disk/boot-id.ts";
-import { lmdbBootId } from "../../../../../src/runtime/node/disk/lmdb-check.ts";
 import { onPlatform } from "../on-platform.ts";
 
 const HOUR = 3600;
@@ -41,10 +40,9 @@ function idOn(changes: Partial<typeof FIRST>): string | undefined {
 
 const counted = (boots: number) => `\r\n    BootId    REG_DWORD    0x${boots.toString(16)}\r\n`;
 
-it("on macOS, the ID is the boot session, which LMDB also uses", () => {
+it("on macOS, the ID is the boot session", () => {
   onPlatform("darwin");
   expect(idOn({ output: "0AB12C3D-1111\n" })).toBe("0AB12C3D-1111");
-  expect(lmdbBootId()).toBe(0x0ab12c3dn);
 });
 
 it("on Windows, the ID follows the boot counter, whatever the clock says", () => {

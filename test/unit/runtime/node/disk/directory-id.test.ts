@@ -6,13 +6,14 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { RingletError } from "../../../../../src/base/errors.ts";
 import { SILENT } from "../../../../../src/base/logger.ts";
 import { createNode } from "../../../../../src/runtime/node/create-node.ts";
+import { openDataFolder } from "../../../../../src/runtime/node/disk/data-folder.ts";
 import { DiskFolder } from "../../../../../src/runtime/node/disk/disk-folder.ts";
-import { openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
 import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-options.ts";
 import { Manifest } from "../../../../../src/store/disk/manifest.ts";
 import { AREA } from "../../../../../src/store/persistence.ts";
 import { FilePersistence } from "../../../../../src/store/records-file/file-persistence.ts";
 import { AT_ONE } from "../../../../system/helpers/levels.ts";
+import { toLmdb, writeLmdb } from "./lmdb-files.ts";
 
 const MEMBER = { cluster: { rack: "rack1", tokens: "0", listen: "127.0.0.1:0" } };
 
@@ -37,16 +38,14 @@ function copyOf(from: string, to = newFolder()): string {
 }
 
 const filesIn = (data: string) =>
-  fs
-    .readdirSync(data)
-    .filter((name) => name !== "ringlet.mdb-lock")
-    .map((name) => [name, fs.readFileSync(join(data, name), "latin1")]);
+  fs.readdirSync(data).map((name) => [name, fs.readFileSync(join(data, name), "latin1")]);
 const manifestOf = (data: string) => fs.readFileSync(join(data, "manifest"), "latin1");
 
 describe.each([
-  { kind: "a standalone node", name: "ringlet.records", options: {} },
-  { kind: "a member", name: "ringlet.mdb", options: MEMBER },
-])("the records of $kind", ({ name, options }) => {
+  { kind: "a standalone node", options: {} },
+  { kind: "a member", options: MEMBER },
+])("the records of $kind", ({ options }) => {
+  const name = "ringlet.records";
   const FOREIGN = {
     code: "DATA_FOREIGN",
     message: expect.stringContaining(`${name} belongs to another data directory`),
@@ -102,7 +101,7 @@ describe.each([
     const [data, other] = [await directoryOf("own"), await directoryOf("other", 30)];
     // Such a release rewrites the manifest's section on the records.
     const disk = new DiskFolder(data);
-    disk.records = () => ({ transaction: 1, isFile: name === "ringlet.records" });
+    disk.records = () => 1;
     await new Manifest(disk).save({});
     replaceRecords(data, other);
     expect(await usersIn(data, options)).toEqual(["default", "other"]);
@@ -113,28 +112,30 @@ describe.each([
 
 it("an existing directory gets its ID while the node runs, and refuses records without one", async () => {
   const [data, other] = [newFolder(), newFolder()];
-  await (await openLmdb(data)).close();
-  const records = await openLmdb(other);
+  for (const folder of [data, other]) await writeLmdb(folder, []);
+  const records = await openDataFolder(other, {
+    log: SILENT,
+    hasOthers: false,
+    acceptsLoss: false,
+  });
   for (let i = 0; i < 30; i++) {
-    await records.write([{ kind: "put", key: Uint8Array.of(1), value: Uint8Array.of(i) }], false);
+    const change = { kind: "put", key: Uint8Array.of(1), value: Uint8Array.of(i) } as const;
+    await records.persistence.write([change], false);
   }
   await records.close();
   await using _node = await start(data);
   await expect.poll(() => manifestOf(data)).toContain("directoryId");
   const crashed = copyOf(data);
-  fs.copyFileSync(join(other, "ringlet.mdb"), join(crashed, "ringlet.mdb"));
+  fs.copyFileSync(join(other, "ringlet.records"), join(crashed, "ringlet.records"));
   await expect(start(crashed)).rejects.toMatchObject({ code: "DATA_FOREIGN" });
 });
 
 it.each([0xfd, 0xfe])("a member starts with a flipped bit in copy %i of its ID", async (last) => {
   const data = newFolder();
   await usersIn(data, MEMBER);
-  const records = await openLmdb(data);
-  const key = Uint8Array.of(AREA.identity, last);
-  const value = (await records.get(key))!.slice();
+  const value = Buffer.from(/"directoryId":"(\w+)"/.exec(manifestOf(data))![1]!);
   value[0]! ^= 1;
-  await records.write([{ kind: "put", key, value }], true);
-  await records.close();
+  await writeLmdb(await toLmdb(data), [[{ key: Uint8Array.of(AREA.identity, last), value }]]);
   expect(await usersIn(data, MEMBER)).toEqual(["default"]);
 });
 
@@ -161,7 +162,7 @@ it("a member whose records are missing recovers them from the others, and starts
   const options = { ...AT_ONE, cluster: { ...MEMBER.cluster, datacenter: "dc", seeds } };
   await (await start(data, options)).close();
   const [id] = /"directoryId":"\w+"/.exec(manifestOf(data))!;
-  fs.rmSync(join(data, "ringlet.mdb"));
+  fs.rmSync(join(data, "ringlet.records"));
   for (const _ of [1, 2]) await (await start(data, options)).close();
   expect(manifestOf(data)).toContain(id);
 });

@@ -9,7 +9,7 @@ import { SILENT } from "../../../../../src/base/logger.ts";
 import { recordedBootId } from "../../../../../src/runtime/node/disk/boot-record.ts";
 import { openDataFolder } from "../../../../../src/runtime/node/disk/data-folder.ts";
 import { DiskFolder } from "../../../../../src/runtime/node/disk/disk-folder.ts";
-import { openRecords } from "../../../../../src/runtime/node/disk/lmdb-records.ts";
+import { openRecordsFile } from "../../../../../src/runtime/node/disk/records-file.ts";
 import { syncName } from "../../../../../src/runtime/node/files/sync-name.ts";
 
 let folder: string;
@@ -54,7 +54,9 @@ it("does not blame another node if it has no descriptor to probe the lock", asyn
 });
 
 it("does not start without its records if it cannot tell whether their file exists", async () => {
+  fs.writeFileSync(join(folder, "ringlet.mdb"), "");
   fail("statSync", "EIO");
-  const options = { folder, log: SILENT, transaction: 1, isBackedUp: true, acceptsLoss: false };
-  await expect(openRecords({ ...options, closed: async () => {} })).rejects.toThrow("EIO");
+  const options = { log: SILENT, isBackedUp: true, acceptsLoss: false, closed: async () => {} };
+  const opening = openRecordsFile(new DiskFolder(folder), { state: "none" }, options);
+  await expect(opening).rejects.toThrow("EIO");
 });

@@ -1,9 +1,7 @@
 // Tests that every writer of real files syncs them before it publishes them or reports success.
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
-import { allDbs } from "lmdb";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { progressIn } from "../../../../../src/backup/progress.ts";
 import { ExportFile } from "../../../../../src/backup/rdb/export-file.ts";
 import { SILENT } from "../../../../../src/base/logger.ts";
@@ -14,9 +12,7 @@ import { openBucket } from "../../../../../src/runtime/node/bucket/open-bucket.t
 import { createNode } from "../../../../../src/runtime/node/create-node.ts";
 import { openDataFolder } from "../../../../../src/runtime/node/disk/data-folder.ts";
 import { ImportRecord } from "../../../../../src/runtime/node/disk/import-record.ts";
-import { LmdbPages } from "../../../../../src/runtime/node/disk/lmdb-pages.ts";
-import { LMDB_FILE, openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
-import { openRecords } from "../../../../../src/runtime/node/disk/lmdb-records.ts";
+import { LMDB_FILE } from "../../../../../src/runtime/node/disk/placeholder.ts";
 import { replaceFile } from "../../../../../src/runtime/node/files/replace-file.ts";
 import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-options.ts";
 import { loadCodec } from "../../../../../src/runtime/node/wasm/whole-codec.ts";
@@ -34,10 +30,6 @@ const replacement = (draft: string, name: string) => [
   ...directorySyncs("."),
 ];
 
-/** Returns the package's open database. LMDB syncs in native code, which a trace cannot see. */
-const databaseIn = (folder: string) =>
-  [...allDbs.values()].find(({ path }) => path.includes(folder));
-
 async function startNode(options: CreateNodeOptions) {
   const node = await createNode(orInMemory({ listen: false, log: SILENT, ...options }));
   onTestFinished(() => node.close());
@@ -47,15 +39,15 @@ async function startNode(options: CreateNodeOptions) {
 
 describe("a node", () => {
   it.each([
-    ["standalone", {}, "changes-", RECORDS_FILE],
-    ["strict", { strict: "all" }, "strict-log-", RECORDS_FILE],
-    ["ring", { cluster: { rack: "r", tokens: "0", listen: "127.0.0.1:0" } }, "changes-", LMDB_FILE],
+    ["standalone", {}, "changes-"],
+    ["strict", { strict: "all" }, "strict-log-"],
+    ["ring", { cluster: { rack: "r", tokens: "0", listen: "127.0.0.1:0" } }, "changes-"],
   ])(
     "with --fsync always syncs a write to a %s database before it replies",
-    async (_, mode, log, records) => {
+    async (_, mode, log) => {
       const { folder, syncedBytes, take } = await traceSyncs();
       const node = await startNode({ data: folder, fsync: "always", ...mode });
-      expect(take()).toContain(`sync ${records}`);
+      expect(take()).toContain(`sync ${RECORDS_FILE}`);
       for (const value of ["first value", "second value"]) {
         await node.execute(["SET", "key", value]);
         const synced = [...syncedBytes]
@@ -92,18 +84,6 @@ it.each([
   take();
   await current.execute(command);
   expect(take()).toContain(`sync new/${RECORDS_FILE}`);
-
-  const folder = join(root, "old");
-  await (await openLmdb(folder)).close();
-  const node = await startNode({ data: folder });
-  let isSynced = false;
-  vi.spyOn(databaseIn(folder), "sync").mockImplementation(async (done) => {
-    await setTimeout(20);
-    isSynced = true;
-    done();
-  });
-  await node.execute(command);
-  expect(isSynced).toBe(true);
 });
 
 it("replaceFile() syncs the new file, and keeps the old file if the sync fails", async () => {
@@ -186,39 +166,6 @@ it("a bucket in a directory syncs each object, the directories above it, and eac
   expect(await store.get("log/3")).toBeUndefined();
 });
 
-describe("LMDB", () => {
-  it("is synced after the commit of a durable write, and a failed sync is reported", async () => {
-    const { folder } = await traceSyncs();
-    const persistence = await openLmdb(folder);
-    onTestFinished(() => persistence.close());
-    const database = databaseIn(folder);
-    const key = Uint8Array.of(1);
-    const seen: (number | undefined)[] = [];
-    vi.spyOn(database, "sync").mockImplementation((done) => {
-      seen.push(database.getBinary(key)?.[0]);
-      setImmediate(done, new Error("EIO"));
-    });
-    const write = (value: number, isDurable: boolean) =>
-      persistence.write([{ kind: "put", key, value: Uint8Array.of(value) }], isDurable);
-    await write(1, false);
-    await expect(write(2, true)).rejects.toMatchObject({ code: "DISK_FAILED" });
-    await write(3, false);
-    await expect(persistence.sync()).rejects.toMatchObject({ code: "DISK_FAILED" });
-    expect(seen).toEqual([2, 3]);
-  });
-
-  it("is synced after the repair of a header", async () => {
-    const { folder, take } = await traceSyncs();
-    await (await openLmdb(folder)).close();
-    take();
-    const pages = new LmdbPages(join(folder, LMDB_FILE), "r+");
-    const [first, second] = pages.headers();
-    pages.copyHeader(first, second);
-    pages.close();
-    expect(take()).toEqual([`sync ${LMDB_FILE}`]);
-  });
-});
-
 describe("a data directory", () => {
   const OPTIONS = { log: SILENT, hasOthers: true, acceptsLoss: false };
   const RECORD = { kind: "put", key: Uint8Array.of(AREA.functions), value: BYTES } as const;
@@ -234,8 +181,7 @@ describe("a data directory", () => {
 
   it("syncs a new records file and then the placeholder, and an existing records file", async () => {
     const { folder, take } = await traceSyncs();
-    const open = async () =>
-      (await openDataFolder(folder, { ...OPTIONS, isStandalone: true })).close();
+    const open = async () => (await openDataFolder(folder, OPTIONS)).close();
     await open();
     expect(take()).toEqual([
       ...[RECORDS_FILE, LMDB_FILE].flatMap((name) => replacement(`${name}.new`, name)),
@@ -246,7 +192,7 @@ describe("a data directory", () => {
     expect(take()).toEqual([`sync ${RECORDS_FILE}`, ...directorySyncs(".")]);
   });
 
-  it("syncs its ID in LMDB before a manifest can repeat it", async () => {
+  it("syncs its ID in the records before a manifest can repeat it", async () => {
     const { folder, take } = await traceSyncsAndRecords();
     const data = await openDataFolder(folder, OPTIONS);
     onTestFinished(() => data.close());
@@ -266,32 +212,12 @@ describe("a data directory", () => {
       RECORDS_SYNC,
       "publish .old-1/table-00000001",
       `sync .old-1/${LMDB_FILE}`,
+      `sync .old-1/${RECORDS_FILE}`,
       ...directorySyncs(".old-1", "."),
       commit,
+      `sync ${RECORDS_FILE}`,
       commit,
-      RECORDS_SYNC,
-    ]);
-  });
-
-  it("syncs the records that it salvages from a damaged file", async () => {
-    const { folder, take } = await traceSyncsAndRecords();
-    const old = await openLmdb(folder);
-    await old.write([RECORD], true);
-    await old.close();
-    take();
-    const salvaged = await openRecords({
-      folder,
-      log: SILENT,
-      // The file counts as damaged, because it ends before this transaction.
-      transaction: 100,
-      isBackedUp: false,
-      acceptsLoss: true,
-      closed: async () => {},
-    });
-    onTestFinished(() => salvaged.close());
-    expect(take()).toEqual([
-      `publish ${LMDB_FILE}.damaged`,
-      `commit ${AREA.functions}`,
+      `sync ${RECORDS_FILE}`,
       RECORDS_SYNC,
     ]);
   });

@@ -1,4 +1,4 @@
-/** Which directories have a records file instead of LMDB, and how a node treats its loss. */
+/** What the records file holds, and how a node treats its loss. */
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,8 +7,8 @@ import { SILENT } from "../../../../../src/base/logger.ts";
 import { defineCell } from "../../../../../src/collections/collections.ts";
 import { createNode } from "../../../../../src/runtime/node/create-node.ts";
 import { openDataFolder } from "../../../../../src/runtime/node/disk/data-folder.ts";
-import { openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
 import type { CreateNodeOptions } from "../../../../../src/runtime/node/node-options.ts";
+import { entriesOf, toLmdb } from "./lmdb-files.ts";
 
 const [RECORDS, LMDB] = ["ringlet.records", "ringlet.mdb"];
 const MEMBER = { cluster: { rack: "rack1", tokens: "0", listen: "127.0.0.1:0" } };
@@ -42,7 +42,7 @@ const filesIn = (data: string) =>
 const hasLmdb = (data: string) => fs.statSync(join(data, LMDB)).size >= 4096;
 
 it.each([{}, { strict: "all" }])(
-  "a standalone node with %j stores users, functions and collections without LMDB",
+  "a standalone node with %j stores users, functions and collections",
   async (options) => {
     const data = newFolder();
     const cell = defineCell<string>({ name: "cell", type: "cell@1" });
@@ -63,13 +63,24 @@ it.each([{}, { strict: "all" }])(
   },
 );
 
-it("a member uses LMDB, also after a standalone node has failed to start in its directory", async () => {
+it("a member has a records file, also after a standalone node has failed to start in its directory", async () => {
   const data = newFolder();
-  const options = { log: SILENT, isStandalone: true, hasOthers: false, acceptsLoss: false };
-  await (await openDataFolder(data, options)).close();
+  await (await openDataFolder(data, { log: SILENT, hasOthers: false, acceptsLoss: false })).close();
   await (await start(data, MEMBER)).close();
-  expect(hasLmdb(data)).toBe(true);
-  expect(fs.readdirSync(data)).not.toContain(RECORDS);
+  expect(hasLmdb(data)).toBe(false);
+  expect(fs.readdirSync(data)).toContain(RECORDS);
+});
+
+it("a member that has others sets a damaged file aside, and uses none of its records", async () => {
+  const data = await addUser(newFolder(), "reader");
+  const damaged = fs.readFileSync(join(data, RECORDS));
+  damaged[damaged.length - 1]! ^= 1;
+  fs.writeFileSync(join(data, RECORDS), damaged);
+  const folder = await openDataFolder(data, { log: SILENT, hasOthers: true, acceptsLoss: false });
+  onTestFinished(folder.close);
+  // Only the two copies of the directory's ID remain.
+  expect(await entriesOf(folder.persistence)).toHaveLength(2);
+  expect(fs.readFileSync(join(data, `${RECORDS}.damaged`))).toEqual(damaged);
 });
 
 it("a member refuses the directory of a standalone node, which still opens", async () => {
@@ -79,10 +90,7 @@ it("a member refuses the directory of a standalone node, which still opens", asy
 });
 
 it("a backup that is copied over a directory of the other kind opens with its own users", async () => {
-  const withLmdb = newFolder();
-  await (await openLmdb(withLmdb)).close();
-  await addUser(withLmdb, "old");
-  expect(fs.readdirSync(withLmdb)).not.toContain(RECORDS);
+  const withLmdb = await toLmdb(await addUser(newFolder(), "old"));
   const withFile = await addUser(newFolder(), "new");
   for (const [first, second, user] of [
     [withLmdb, withFile, "new"],

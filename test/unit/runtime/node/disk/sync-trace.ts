@@ -7,7 +7,6 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
-import { openLmdb } from "../../../../../src/runtime/node/disk/lmdb-persistence.ts";
 import type { Persistence } from "../../../../../src/store/persistence.ts";
 import { FilePersistence } from "../../../../../src/store/records-file/file-persistence.ts";
 
@@ -103,12 +102,7 @@ export async function traceSyncs() {
  */
 export async function traceSyncsAndRecords() {
   const trace = await traceSyncs();
-  const sample = await openLmdb(join(trace.folder, "sample"));
-  await sample.close();
-  fs.rmSync(join(trace.folder, "sample"), { recursive: true });
-  for (const prototype of [Object.getPrototypeOf(sample), FilePersistence.prototype]) {
-    traceRecords(prototype, trace);
-  }
+  traceRecords(FilePersistence.prototype, trace);
   return trace;
 }
 

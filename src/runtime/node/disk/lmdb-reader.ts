@@ -1,12 +1,11 @@
 /**
- * Checks that an LMDB file is safe to open, and prepares a file that another system has written.
+ * Finds the state of an LMDB file that LMDB itself would open, and reads its entries.
  *
  * With overlapping syncs, LMDB writes a header before its transaction is synced, and the third
  * header afterwards. After a reboot, it returns to the last synced transaction. Without overlapping
  * syncs, as on Windows, it syncs first, always opens the newest header, and ignores the third.
  */
 import { DataDamage } from "../../../store/disk/damage.ts";
-import type { Entry } from "../../../store/persistence.ts";
 import { kernelBootId } from "./boot-id.ts";
 import {
   BrokenPage,
@@ -17,17 +16,26 @@ import {
   LmdbPages,
   NO_HEADER,
 } from "./lmdb-pages.ts";
-import { walk, walkWhatIsThere } from "./lmdb-walk.ts";
+import { walk, walkEntries } from "./lmdb-walk.ts";
+
+type FoundEntry = (key: Uint8Array, value: Uint8Array) => void;
+
+export interface LmdbContents {
+  /** The ID of the last transaction. */
+  readonly transaction: number;
+  /** The size of the pages that hold entries. */
+  readonly bytes: number;
+  /** Calls `found` for each entry, in key order. */
+  read(found: FoundEntry): void;
+}
 
 /**
  * Validates the file. Throws DataDamage if the file is damaged or has fewer than `least`
- * transactions. Does not modify the file.
+ * transactions.
  */
-export function checkLmdb(path: string, least: number, boot = lmdbBootId()): void {
-  if (!hasKnownLayout()) return;
-  const pages = new LmdbPages(path);
-  try {
-    const used = usedOf(pages.headers(), boot);
+export function checkLmdb(path: string, least: number): LmdbContents {
+  const used = withPages(path, (pages, headers) => {
+    const used = usedOf(headers, lmdbBootId());
     walk(pages, used);
     if (used.transaction < least) {
       throw new BrokenPage(
@@ -35,6 +43,24 @@ export function checkLmdb(path: string, least: number, boot = lmdbBootId()): voi
         `it has ${used.transaction} transactions, but should have at least ${least}`,
       );
     }
+    return used;
+  });
+  return {
+    transaction: used.transaction,
+    bytes: (used.main.leaves + used.main.longPages) * used.pageBytes,
+    read: (found) =>
+      withPages(path, (pages) => walkEntries(pages, used, (key, value) => found(key, value()))),
+  };
+}
+
+/** Runs `use` on the open file, and reports a broken page as DataDamage. */
+function withPages<Result>(
+  path: string,
+  use: (pages: LmdbPages, headers: Headers) => Result,
+): Result {
+  const pages = new LmdbPages(path);
+  try {
+    return use(pages, pages.headers());
   } catch (error) {
     if (!(error instanceof BrokenPage)) throw error;
     const { message } = error;
@@ -46,53 +72,8 @@ export function checkLmdb(path: string, least: number, boot = lmdbBootId()): voi
   }
 }
 
-/**
- * Updates the headers of a checked file, so that LMDB opens the checked state with or without
- * overlapping syncs, and never returns to a state whose pages have been reused.
- */
-export function alignHeaders(path: string, boot: bigint | undefined): void {
-  if (!hasKnownLayout()) return;
-  const pages = new LmdbPages(path, "r+");
-  try {
-    const headers = pages.headers();
-    const used = usedOf(headers, boot);
-    const { transaction } = used;
-    const [first, second, synced] = headers;
-    if (!isUnsynced(used) && synced.transaction < transaction) pages.copyHeader(used, synced);
-    if (Math.max(first.transaction, second.transaction) !== transaction) {
-      // Roll back as LMDB does with overlapping syncs. Even transactions use the first header.
-      pages.copyHeader(used, headers[transaction % 2]!);
-      pages.copyHeader(used, headers[1 - (transaction % 2)]!, Math.max(transaction - 1, 0));
-    }
-  } finally {
-    pages.close();
-  }
-}
-
-/** The page layout differs on 32-bit platforms. */
-const hasKnownLayout = (): boolean => /64/.test(process.arch);
-
-/**
- * Returns the ID of the last synced transaction, which survives a power loss. Throws BrokenPage if
- * the headers are invalid.
- */
-export function syncedTransaction(path: string): number {
-  const pages = new LmdbPages(path);
-  try {
-    const headers = pages.headers();
-    if (!hasKnownLayout()) return headers[2].transaction;
-    return Math.max(...headers.map((header) => (isUnsynced(header) ? 0 : header.transaction)));
-  } finally {
-    pages.close();
-  }
-}
-
-/** Salvages the readable entries of a damaged file, and describes the parts that are lost. */
-export function readableEntries(path: string): {
-  readonly entries: readonly Entry[];
-  readonly losses: readonly string[];
-} {
-  const entries: Entry[] = [];
+/** Calls `found` for the readable entries of a damaged file, and describes the lost parts. */
+export function salvageLmdb(path: string, found: FoundEntry): readonly string[] {
   const losses: string[] = [];
   const broken = (error: BrokenPage) => losses.push(error.message);
   const pages = new LmdbPages(path);
@@ -100,20 +81,19 @@ export function readableEntries(path: string): {
     const newestFirst = [...pages.headers()].sort(
       (one, other) => other.transaction - one.transaction,
     );
-    for (const header of newestFirst) {
-      const found = (key: Uint8Array, value: () => Uint8Array): void => {
-        entries.push({ key, value: value() });
-      };
-      walkWhatIsThere(pages, header, found, broken);
-      if (entries.length > 0) break;
-    }
+    let hasEntries = false;
+    const take = (key: Uint8Array, value: () => Uint8Array): void => {
+      found(key, value());
+      hasEntries = true;
+    };
+    for (const header of newestFirst) if (!hasEntries) walkEntries(pages, header, take, broken);
   } catch (error) {
     if (!(error instanceof BrokenPage)) throw error;
     broken(error);
   } finally {
     pages.close();
   }
-  return { entries, losses };
+  return losses;
 }
 
 /**
@@ -146,7 +126,7 @@ function safer(one: Header, other: Header): Header {
  * Returns the boot ID as LMDB stores it: the number formed by its leading hex digits. Returns
  * undefined if LMDB has no boot ID on this system.
  */
-export function lmdbBootId(): bigint | undefined {
+function lmdbBootId(): bigint | undefined {
   const digits = /^[0-9a-f]+/i.exec(kernelBootId() ?? "");
   return digits === null ? undefined : BigInt(`0x${digits[0]}`);
 }
