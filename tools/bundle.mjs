@@ -622,10 +622,10 @@ async function wsAsModule() {
 }
 
 /**
- * The packages that bundlers must not follow, by the name of the function that imports them. lmdb is
- * native and does not work inside a bundle, and the AWS provider is usually not installed.
+ * The packages that bundlers must not follow, by the name of the function that imports them. The AWS
+ * provider is usually not installed.
  */
-const OPTIONAL = { importLmdb: "lmdb", importAwsProvider: "@aws-sdk/credential-provider-node" };
+const OPTIONAL = { importAwsProvider: "@aws-sdk/credential-provider-node" };
 
 const importOf = (name) => `import("${name}")`;
 
