@@ -58,7 +58,7 @@ const IN_ANY_OBJECT: readonly (readonly [RegExp, string])[] = [
   [/^leave/, "is stopped without notice. Use ringlet member leave"],
 ];
 
-const MEMBER_ONLY = [...CLUSTER_ONLY, "handshakeTimeoutMs", "drainTimeoutMs"];
+const MEMBER_ONLY = [...CLUSTER_ONLY, "formatUpgrade", "handshakeTimeoutMs", "drainTimeoutMs"];
 
 function reasonFor(name: SettingName, { ring, groups }: ObjectNode): string | undefined {
   const fact = IN_ANY_OBJECT.find(([names]) => names.test(name))?.[1];
