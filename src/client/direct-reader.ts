@@ -3,7 +3,7 @@
  * values that calls return. It yields what plainReply() and formatReply() do, without their copies.
  * Any other reply, such as an error, a push or an incomplete reply, is left to the codec.
  */
-import { type DecodeText, decodeView, isOk } from "../codec/resp-build.ts";
+import { decodeText, isOk } from "../codec/resp-build.ts";
 import { LineReader } from "../codec/resp-direct.ts";
 import type { AnyFormat } from "./reply-format.ts";
 
@@ -25,9 +25,9 @@ const BYTE_ORDER_MARK = 0xfeff;
 const MAX_DEPTH = 8;
 
 export class DirectReader extends LineReader {
-  readonly #decode: DecodeText;
+  readonly #decode: typeof decodeText;
 
-  constructor(decode = decodeView) {
+  constructor(decode = decodeText) {
     super();
     this.#decode = decode;
   }
@@ -70,7 +70,7 @@ export class DirectReader extends LineReader {
     if (length < 0 || !this.endsLine(bytes, end)) return UNREAD;
     // slice() would not copy if `bytes` is a Buffer.
     if (format === "bytes") return new Uint8Array(bytes.subarray(start, end));
-    const text = this.#decode(bytes, start, end);
+    const text = this.#decode(bytes, start, length);
     if (format !== "json") return text;
     try {
       return JSON.parse(text);
@@ -111,6 +111,6 @@ export class DirectReader extends LineReader {
   #line(bytes: Uint8Array, start: number): string | typeof UNREAD {
     const end = this.lineEnd(bytes, start);
     if (end < 0) return UNREAD;
-    return isOk(bytes, start, end - start) ? "OK" : this.#decode(bytes, start, end);
+    return isOk(bytes, start, end - start) ? "OK" : this.#decode(bytes, start, end - start);
   }
 }

@@ -4,7 +4,6 @@
 import { RingletError } from "../base/errors.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
-import type { DecodeText } from "../codec/resp-build.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
 import { Call } from "./call.ts";
@@ -14,8 +13,7 @@ import { RequestBuffer } from "./request-buffer.ts";
 import type { Commands } from "./transaction.ts";
 
 export interface MemoryClientParts {
-  /** A runtime adds `decodeText` if it has a faster way than TextDecoder. */
-  readonly codec: ClientCodec & { readonly decodeText?: DecodeText | undefined };
+  readonly codec: ClientCodec;
   /** The door's request limits. They are read on every use because settings can change. */
   readonly limits: RequestLimits;
   /**
@@ -46,7 +44,7 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
   readonly #isWhole: boolean;
   /** Holds the requests of calls until they are sent. The door copies those that it must retain. */
   #buffer: RequestBuffer | undefined;
-  readonly #reader: DirectReader;
+  readonly #reader = new DirectReader();
   #isPaused = false;
   #isStopping = false;
 
@@ -56,7 +54,6 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
     const { probePeer } = parts;
     this.probePeer = probePeer && (() => this.#hangUpUnless(probePeer()));
     this.#isWhole = isWhole;
-    this.#reader = new DirectReader(codec.decodeText);
     this.limits = limits;
     this.remoteAddress = remoteAddress;
   }

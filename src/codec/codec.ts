@@ -55,11 +55,6 @@ interface CodecExports
 export interface CodecOptions {
   /** Native AES, used for long inputs. By default the WebAssembly cipher handles all inputs. */
   readonly aes?: AesProvider;
-  /**
-   * Decodes a range of bytes for text replies, in place of TextDecoder. It must replace invalid
-   * UTF-8 in the same way, and preserve a byte order mark.
-   */
-  readonly decodeText?: ((bytes: Uint8Array, start: number, end: number) => string) | undefined;
 }
 
 /**
@@ -82,7 +77,7 @@ export function createCodec(source: ModuleSource, options: CodecOptions = {}): C
     ...dnodeCipherFace(instance, aes),
     ...requests,
     ...respReplyFace(instance),
-    ...respStreamFace(instance, requests, options.decodeText),
+    ...respStreamFace(instance, requests),
     ...memcachedFace(instance),
     ...dnodeFace(instance),
   };

@@ -2,8 +2,10 @@
  * Builds RespValues from the tokens written by the WebAssembly reply parser.
  * assembly/codec/resp-reply.ts defines the token format.
  */
+
 import { latin1 } from "../base/latin1.ts";
 import { RESP, RESP_FLAG, TOKEN_AT } from "../base/layouts/codec.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import { CodecError } from "./codec-error.ts";
 import { concat } from "./concat.ts";
 import { ScalarReader } from "./resp-direct.ts";
@@ -206,29 +208,14 @@ class RespBuilder {
 
 /** ASCII text up to this length is faster to decode in JavaScript. */
 const SHORT_TEXT_BYTES = 12;
-/** The same limit if the runtime has supplied a faster decoder than TextDecoder. */
-const SHORT_NATIVE_BYTES = 6;
 
-const UTF8 = /* @__PURE__ */ new TextDecoder("utf-8", { ignoreBOM: true });
-
-export const decodeUtf8 = (bytes: Uint8Array): string => UTF8.decode(bytes);
-
-/** Decodes a range of bytes as UTF-8, and preserves a byte order mark. */
-export type DecodeText = (bytes: Uint8Array, start: number, end: number) => string;
-
-export const decodeView: DecodeText = (bytes, start, end) => decodeUtf8(bytes.subarray(start, end));
-
-/** Decodes the `length` bytes at `offset` as UTF-8. */
-export function decodeText(
-  bytes: Uint8Array,
-  offset: number,
-  length: number,
-  decode = decodeView,
-): string {
+/** Decodes the `length` bytes at `offset` as UTF-8, and preserves a byte order mark. */
+export function decodeText(bytes: Uint8Array, offset: number, length: number): string {
   const end = offset + length;
-  if (length > (decode === decodeView ? SHORT_TEXT_BYTES : SHORT_NATIVE_BYTES))
-    return decode(bytes, offset, end);
-  for (let i = offset; i < end; i++) if (bytes[i]! > 127) return decode(bytes, offset, end);
+  if (length > SHORT_TEXT_BYTES) return decodeUtf8(bytes.subarray(offset, end));
+  for (let i = offset; i < end; i++) {
+    if (bytes[i]! > 127) return decodeUtf8(bytes.subarray(offset, end));
+  }
   return latin1(bytes, offset, length);
 }
 

@@ -3,7 +3,7 @@
 import { REPLY_SCANNER } from "../base/layouts/codec.ts";
 import type { CodecError } from "./codec-error.ts";
 import type { CodecInstance } from "./instance.ts";
-import { type DecodeText, type ReplyModel, RespModel } from "./resp-build.ts";
+import { type ReplyModel, RespModel } from "./resp-build.ts";
 import {
   type RawMessage,
   type RawRequest,
@@ -116,13 +116,9 @@ export interface RespStreamFace {
 
 type Instance = CodecInstance<ScannerExports>;
 
-export function respStreamFace(
-  instance: Instance,
-  requests: RespRequestFace,
-  decode?: DecodeText,
-): RespStreamFace {
+export function respStreamFace(instance: Instance, requests: RespRequestFace): RespStreamFace {
   const typed = new RespModel();
-  const text = new TextModel(decode);
+  const text = new TextModel();
   return {
     requestReader(options = {}) {
       const format = new RequestFormat(instance, requests);

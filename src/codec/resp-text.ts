@@ -1,14 +1,12 @@
 /** Builds plain JavaScript values, with strings as text, from the tokens of the reply parser. */
 
 import { RESP_FLAG, TOKEN_AT } from "../base/layouts/codec.ts";
+import { decodeUtf8 } from "../base/utf8.ts";
 import { concat } from "./concat.ts";
 import {
   bigNumber,
   CHUNK,
-  type DecodeText,
   decodeText,
-  decodeUtf8,
-  decodeView,
   double,
   END,
   integer,
@@ -50,15 +48,8 @@ const CR = 13;
 
 /** Represents replies as plain values. */
 export class TextModel extends ScalarReader<TextReply> {
-  readonly #decode: DecodeText;
-
-  constructor(decode = decodeView) {
-    super();
-    this.#decode = decode;
-  }
-
   builder(data: DataView, at: number, bytes: Uint8Array): TextBuilder {
-    return new TextBuilder(data, at, bytes, this.#decode);
+    return new TextBuilder(data, at, bytes);
   }
 
   protected null(): null {
@@ -78,13 +69,12 @@ export class TextModel extends ScalarReader<TextReply> {
   }
 
   protected bulk(bytes: Uint8Array, start: number, end: number): string {
-    return decodeText(bytes, start, end - start, this.#decode);
+    return decodeText(bytes, start, end - start);
   }
 }
 
 /** Reads tokens in sequence, like RespBuilder. */
 class TextBuilder {
-  readonly #decode: DecodeText;
   readonly #data: DataView;
   readonly #bytes: Uint8Array;
   #at: number;
@@ -96,8 +86,7 @@ class TextBuilder {
   /** True if each byte of the page has become one character. */
   #isSingleByte = true;
 
-  constructor(data: DataView, at: number, bytes: Uint8Array, decode: DecodeText) {
-    this.#decode = decode;
+  constructor(data: DataView, at: number, bytes: Uint8Array) {
     this.#data = data;
     this.#bytes = bytes;
     this.#at = at;
@@ -200,8 +189,7 @@ class TextBuilder {
     const end = offset + length;
     if (end >= this.#pageEnd) {
       const isLast = end + 2 === this.#bytes.length;
-      if (isLast || length > SLICED_BYTES)
-        return decodeText(this.#bytes, offset, length, this.#decode);
+      if (isLast || length > SLICED_BYTES) return decodeText(this.#bytes, offset, length);
       this.#decodePage(offset);
     }
     const start = offset - this.#shift;
@@ -210,7 +198,7 @@ class TextBuilder {
 
   #decodePage(offset: number): void {
     this.#pageEnd = Math.min(offset + PAGE_BYTES, this.#bytes.length);
-    this.#page = this.#decode(this.#bytes, offset, this.#pageEnd);
+    this.#page = decodeUtf8(this.#bytes.subarray(offset, this.#pageEnd));
     this.#shift = offset;
     this.#isSingleByte = this.#page.length === this.#pageEnd - offset;
   }

@@ -8,7 +8,7 @@ import { wholeReplies } from "../client/reply-reader.ts";
 import { RequestBuffer } from "../client/request-buffer.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import { joined } from "../codec/concat.ts";
-import { decodeView } from "../codec/resp-build.ts";
+import { decodeText } from "../codec/resp-build.ts";
 import { type FeedClient, KernelDriver } from "../engine/kernel-driver.ts";
 import { runCommand } from "../engine/run-command.ts";
 import { KeyCopy } from "../store/changes/key-copy.ts";
@@ -41,7 +41,7 @@ export class LocalCopy {
   readonly #driver: KernelDriver;
   readonly #client: FeedClient;
   readonly #requests = new RequestBuffer();
-  readonly #reader = new DirectReader((bytes, start, end) => this.#decode(bytes, start, end));
+  readonly #reader = new DirectReader((bytes, at, length) => this.#decode(bytes, at, length));
   /** The read in progress, its format, and its reply or the parts of its reply. */
   #read: LocalRead | undefined;
   #format: AnyFormat = "bytes";
@@ -120,11 +120,11 @@ export class LocalCopy {
     return this.#reader.read(bytes, 0, this.#format);
   }
 
-  #decode(bytes: Uint8Array, start: number, end: number): string {
-    if (bytes.length > SHORT_REPLY_BYTES) return decodeView(bytes, start, end);
+  #decode(bytes: Uint8Array, start: number, length: number): string {
+    if (bytes.length > SHORT_REPLY_BYTES) return decodeText(bytes, start, length);
     this.#text ??= decodeUtf8(bytes);
-    if (this.#text.length !== bytes.length) return decodeView(bytes, start, end);
-    return this.#text.slice(start, end);
+    if (this.#text.length !== bytes.length) return decodeText(bytes, start, length);
+    return this.#text.slice(start, start + length);
   }
 
   /** Converts a reply that came in parts, or that needs the codec. Throws RingletError BAD_JSON. */

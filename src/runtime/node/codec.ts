@@ -5,7 +5,6 @@ import { type Codec, createCodec } from "../../codec/codec.ts";
 import type { ModuleSource } from "../../codec/instance.ts";
 import { nodeAes } from "./cluster/aes.ts";
 import { withAddressSpace } from "./wasm/address-space.ts";
-import { textDecoder } from "./wasm/text-decoder.ts";
 import { readModule } from "./wasm/wasm-file.ts";
 
 export * from "../../codec/exports.ts";
@@ -18,6 +17,6 @@ export { type AsyncCipher, createAsyncCipher } from "../web/async-cipher.ts";
  */
 export function loadCodec(moduleOrBytes?: ModuleSource): Codec {
   return withAddressSpace(() =>
-    createCodec(moduleOrBytes ?? readModule("codec"), { aes: nodeAes, decodeText: textDecoder() }),
+    createCodec(moduleOrBytes ?? readModule("codec"), { aes: nodeAes }),
   );
 }

@@ -100,11 +100,8 @@ describe("the direct reader", () => {
     ) as fc.Arbitrary<RespValue>,
   }));
 
-  it.each([
-    ["TextDecoder", undefined],
-    ["the decoder of Node.js", codec.decodeText],
-  ])("returns what the codec returns, or leaves the reply to it, with %s", (_, decode) => {
-    const reader = new DirectReader(decode);
+  it("returns what the codec returns, or leaves the reply to it", () => {
+    const reader = new DirectReader();
     let readCount = 0;
     const property = fc.property(reply, fc.constantFrom(...REPLY_FORMATS), (value, format) => {
       const written = codec.writeReply(value, 3);
