@@ -8,7 +8,6 @@ import { afterTurn } from "./after-turn.ts";
 import { applicationTime, fakeNow, timerOf } from "./fake-timers.ts";
 import { processBuffers } from "./process-buffers.ts";
 import * as real from "./real-time.ts";
-import { loadClientCodec } from "./wasm/client-codec.ts";
 
 /** V8's heap limit includes the young generation, which cannot hold lasting data. */
 const MAX_YOUNG_BYTES = 192 * 1024 * 1024;
@@ -33,8 +32,7 @@ export const nodeRuntime: Runtime = {
   heap() {
     // Bun does not run on V8, and only imitates these statistics.
     if ("bun" in process.versions) return undefined;
-    const heap = process.getBuiltinModule?.("node:v8").getHeapStatistics();
-    if (heap === undefined) return undefined;
+    const heap = process.getBuiltinModule("node:v8").getHeapStatistics();
     const youngBytes = Math.min(heap.heap_size_limit * MAX_YOUNG_SHARE, MAX_YOUNG_BYTES);
     return { usedBytes: heap.used_heap_size, limitBytes: heap.heap_size_limit - youngBytes };
   },
@@ -47,8 +45,7 @@ export const nodeRuntime: Runtime = {
 function crc32OnFirstUse(): Crc32 {
   let loaded: Crc32 | undefined;
   return (bytes, previous = 0) => {
-    // Early versions of Deno and Bun have no zlib.crc32().
-    loaded ??= process.getBuiltinModule?.("node:zlib").crc32 ?? loadClientCodec().crc32;
+    loaded ??= process.getBuiltinModule("node:zlib").crc32;
     return loaded(bytes, previous);
   };
 }
