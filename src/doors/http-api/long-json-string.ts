@@ -1,7 +1,7 @@
-// Encodes a long string as JSON while it arrives. It works on bytes, because the way through a
+// Encodes a long string as JSON while it arrives. It works on slices of bytes, because one long
 // JavaScript string takes several times the memory and the time, for which other clients would wait.
 
-import { base64Digits } from "../../base/base64.ts";
+import { encodeBase64 } from "../../base/base64.ts";
 import type { StringParts } from "../../client/reply-reader.ts";
 import { WrittenReply } from "./written-reply.ts";
 
@@ -56,7 +56,9 @@ export class LongJsonString implements StringParts<WrittenReply> {
 
   #encode(end: number): void {
     const bytes = this.#slice.subarray(0, end);
-    this.#written.add(this.#isBase64 ? base64Digits(bytes) : jsonText(bytes, this.#scratch));
+    this.#written.add(
+      this.#isBase64 ? TEXT.encode(encodeBase64(bytes)) : jsonText(bytes, this.#scratch),
+    );
     this.#slice.copyWithin(0, end, this.#length);
     this.#length -= end;
   }
