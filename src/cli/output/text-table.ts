@@ -1,5 +1,6 @@
-// Formats text tables, with columns sized to their contents and separated by two spaces.
+// Formats text tables for a terminal.
 
+import { alignedColumns, columnWidths } from "../../base/aligned-columns.ts";
 import { type Paint, PLAIN } from "./colours.ts";
 import { WIDTH, wrap } from "./wrap.ts";
 
@@ -18,33 +19,19 @@ export function textTable(
   { paint = PLAIN, paintCell = (_, cell) => cell }: TableOptions = {},
 ): string {
   if (!fitsWidth(head, rows)) return rows.map((row) => listOf(head, row)).join("");
-  const widths = widthsOf(head, rows);
-  const line = (cells: readonly string[], painted: (cell: string, column: number) => string) =>
-    cells
-      .map((cell, column) => painted(cell, column) + " ".repeat(widths[column]! - cell.length))
-      .join("  ")
-      .trimEnd();
-  return [
-    line(head, (name) => paint("bold", name)),
-    ...rows.map((row) => line(row, (cell, column) => paintCell(head[column]!, cell))),
-    "",
-  ].join("\n");
+  return alignedColumns([head, ...rows], (cell, column, row) =>
+    row === 0 ? paint("bold", cell) : paintCell(head[column]!, cell),
+  );
 }
 
 /** Returns true if textTable() prints these cells as a table, and not as lists. */
 export function fitsWidth(head: readonly string[], rows: readonly (readonly string[])[]): boolean {
-  const widths = widthsOf(head, rows);
+  const widths = columnWidths([head, ...rows]);
   return [head, ...rows].every((cells) => {
     const last = cells.findLastIndex((cell) => cell !== "");
     const before = widths.slice(0, last).reduce((sum, width) => sum + width + 2, 0);
     return before + (cells[last]?.length ?? 0) <= WIDTH;
   });
-}
-
-function widthsOf(head: readonly string[], rows: readonly (readonly string[])[]): number[] {
-  return head.map((name, column) =>
-    Math.max(name.length, ...rows.map((row) => row[column]!.length)),
-  );
 }
 
 function listOf(head: readonly string[], [first, ...others]: readonly string[]): string {

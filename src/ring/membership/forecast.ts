@@ -1,4 +1,5 @@
 /** Previews how much data a planned membership change would move, before an operator starts it. */
+import { alignedColumns } from "../../base/aligned-columns.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { bytesText, numberText } from "../../base/quantity-texts.ts";
 import type { HashName } from "../../codec/hash.ts";
@@ -53,7 +54,7 @@ export function forecastText(
   const all = held.share === 0 ? 0 : moved / held.share;
   const amount = `about ${numberText(held.keys * all)} keys, ${bytesText(held.bytes * all)}`;
   return [
-    tableOf([["MEMBER", "RACK", "NOW", "THEN"], ...rows]),
+    alignedColumns([["MEMBER", "RACK", "NOW", "THEN"], ...rows]),
     `What moves: ${amount}.${comparisonText(moved, least)}`,
     ...notes.map((note) => `\n${note}`),
     "\nNothing has changed yet: run ringlet ring commit to start the change.",
@@ -81,12 +82,6 @@ function leastMoved(
   const staying = members.map(({ index }) => index).filter((index) => !goes.includes(index));
   const lacking = staying.map((index) => 1 / staying.length - shareOf(now, index, last));
   return lacking.reduce((sum, share) => sum + Math.max(0, share), 0);
-}
-
-function tableOf(rows: readonly (readonly string[])[]): string {
-  const widths = rows[0]!.map((_, i) => Math.max(...rows.map((row) => row[i]!.length)));
-  const lines = rows.map((row) => row.map((cell, i) => cell.padEnd(widths[i]!)).join("  "));
-  return `${lines.map((line) => line.trimEnd()).join("\n")}\n`;
 }
 
 /** Compares the data that moves with the minimum that would give the members equal shares. */
