@@ -6,6 +6,7 @@
 
 import type { LogLevel } from "../base/logger.ts";
 import { ownValue } from "../base/own-value.ts";
+import { hexEscape } from "../base/redis-quoting.ts";
 import { REDIS_LEVEL_OF } from "../base/settings/redis-log-levels.ts";
 import { confKeyOf, formatSetting, type Setting } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, type SettingValues } from "../base/settings/setting-table.ts";
@@ -181,8 +182,7 @@ const CONTROL = /[^ -~\x80-\uffff]/g;
 
 /** Puts a value in double quotes, and writes the characters that match `escaped` as \xHH. */
 function quoted(text: string, escaped: RegExp): string {
-  const hex = (char: string) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;
-  return `"${text.replace(/["\\]/g, "\\$&").replace(escaped, hex)}"`;
+  return `"${text.replace(/["\\]/g, "\\$&").replace(escaped, hexEscape)}"`;
 }
 
 // ---- YAML

@@ -1,14 +1,13 @@
 /** Splits encoded requests that are known to be valid into their words. */
 
 import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { unescaped } from "../base/redis-quoting.ts";
 import { ARRAY } from "../codec/resp-lengths.ts";
 import { itemEnd } from "./encoded-replies.ts";
 
 const [LF, CR, ZERO] = [10, 13, 48];
 /** A word of an inline request that inlineRequest() has accepted. */
 const INLINE_WORD = /"((?:[^"\\]|\\.)*)"|'([^']*)'|[^ \t\r\n]+/g;
-const ESCAPE = /\\(?:x([\da-fA-F]{2})|(.))/g;
-const ESCAPED: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
 
 /** Returns a view of each request. */
 export function splitRequests(bytes: Uint8Array): Uint8Array[] {
@@ -49,8 +48,5 @@ export function leadingWords(
 }
 
 function unquoted([word, double, single]: RegExpMatchArray): Uint8Array {
-  const unescaped = double?.replace(ESCAPE, (_, hex: string | undefined, letter: string) =>
-    hex === undefined ? (ESCAPED[letter] ?? letter) : String.fromCharCode(Number.parseInt(hex, 16)),
-  );
-  return fromLatin1(unescaped ?? single ?? word);
+  return fromLatin1(double === undefined ? (single ?? word) : unescaped(double));
 }

@@ -2,7 +2,9 @@
  * Implements MONITOR. While any client is monitoring, the kernel hands every command to the host.
  * The fast path of strict databases reports its commands instead (observed-commands.ts).
  */
+
 import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { quotedAsAscii } from "../base/redis-quoting.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { type CommandRow, type CommandTable, fitsArity } from "../engine/command-table.ts";
@@ -130,7 +132,7 @@ export class Monitors {
 
   #lineOf(source: string, words: readonly string[]): string {
     const time = (this.#runtime.now() / 1000).toFixed(6);
-    return `+${time} [${source}] ${withoutSecrets(words).map(quoted).join(" ")}\r\n`;
+    return `+${time} [${source}] ${withoutSecrets(words).map(quotedAsAscii).join(" ")}\r\n`;
   }
 
   /** Sends formatted lines to monitors, and disconnects those that read too slowly. */
@@ -144,20 +146,3 @@ export class Monitors {
     }
   }
 }
-
-const ESCAPED: Readonly<Record<string, string>> = {
-  "\\": "\\\\",
-  '"': '\\"',
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-  "\x07": "\\a",
-  "\b": "\\b",
-};
-
-/** Quotes and escapes a latin1 string on a single line, as Redis does. */
-const quoted = (text: string): string =>
-  `"${text.replace(
-    /[^ !#-[\]-~]/g,
-    (letter) => ESCAPED[letter] ?? `\\x${letter.charCodeAt(0).toString(16).padStart(2, "0")}`,
-  )}"`;

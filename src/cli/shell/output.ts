@@ -2,7 +2,8 @@
 // their control characters escaped. A pipe or file gets raw replies unchanged.
 
 import { once } from "node:events";
-import { bytesOf, quotedAsAscii, withoutControls } from "../../client/text/bytes.ts";
+import { quotedAsAscii } from "../../base/redis-quoting.ts";
+import { bytesOf, withoutControls } from "../../client/text/bytes.ts";
 import { formatInStyle, formatRaw } from "../../client/text/format-reply.ts";
 import type { Reply } from "../../client/text/replies.ts";
 import { type Args, firstWords } from "./client-state.ts";

@@ -2,6 +2,7 @@
 // and `ringlet cli` hold bytes in strings with one character per byte.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { closingQuote, escaped, quotedAsAscii, unescaped } from "../../base/redis-quoting.ts";
 import { escapeHidden, HIDDEN } from "../../base/shown-text.ts";
 
 export type Bytes = string;
@@ -26,14 +27,6 @@ const INVISIBLE = new RegExp(
   "u",
 );
 
-const ESCAPES: ReadonlyMap<string, string> = new Map([
-  ["n", "\n"],
-  ["r", "\r"],
-  ["t", "\t"],
-  ["b", "\b"],
-  ["a", "\x07"],
-]);
-
 /** Decodes UTF-8. Returns undefined for binary data. */
 export function decoded(bytes: Bytes): string | undefined {
   try {
@@ -50,39 +43,15 @@ export function quoted(bytes: Bytes): string {
   return `"${text.replace(new RegExp(`["\\\\]|${INVISIBLE.source}`, "gu"), escapedCharacter)}"`;
 }
 
-/** Like quoted(), but escapes all bytes outside ASCII, as redis-cli does. */
-export const quotedAsAscii = (bytes: Bytes): string => `"${escapedBytes(bytes, /["\\]|[^ -~]/g)}"`;
-
 /** Returns text that cannot control a terminal. Only line breaks and tabs remain unescaped. */
 export function withoutControls(bytes: Bytes): string {
   const text = decoded(bytes);
   return text === undefined
-    ? escapedBytes(bytes, /(?!\r\n)[^ -~\n\t]/g)
+    ? escaped(bytes, /(?!\r\n)[^ -~\n\t]/g)
     : text.replace(new RegExp(`(?!\\r\\n|[\\n\\t])${HIDDEN.source}`, "gu"), escapedCharacter);
 }
 
-/** One call of replace() needs memory for each match, so long values are escaped in parts. */
-const ESCAPED_AT_ONCE_BYTES = 1024 * 1024;
-
-function escapedBytes(bytes: Bytes, pattern: RegExp): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += ESCAPED_AT_ONCE_BYTES) {
-    text += bytes.slice(at, at + ESCAPED_AT_ONCE_BYTES).replace(pattern, escapedByte);
-  }
-  return text;
-}
-
-const escapedCharacter = (character: string): string =>
-  bytesOf(character).replace(/./gs, escapedByte);
-
-const LETTERS: ReadonlyMap<string, string> = new Map(
-  Array.from(ESCAPES, ([letter, byte]) => [byte, letter]),
-);
-
-function escapedByte(byte: string): string {
-  if (byte === '"' || byte === "\\") return `\\${byte}`;
-  return `\\${LETTERS.get(byte) ?? `x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`}`;
-}
+const escapedCharacter = (character: string): string => escaped(bytesOf(character), /./gs);
 
 /** Returns bytes as one line of text. They are quoted if the plain text would be ambiguous. */
 export function shown(bytes: Bytes): string {
@@ -129,8 +98,8 @@ export function splitBytes(line: Bytes): Bytes[] {
       args.push(plain);
       continue;
     }
-    const end = closingQuote(line, start.lastIndex, quote);
-    if (end >= line.length || /[^ \t\r\n]/.test(line.charAt(end + 1))) {
+    const end = closingQuote(line, start.lastIndex - 1);
+    if (end === undefined || /[^ \t\r\n]/.test(line.charAt(end + 1))) {
       throw new Error("Nothing was sent: each quote must be closed, and followed by a space.");
     }
     const inside = line.slice(start.lastIndex, end);
@@ -138,19 +107,3 @@ export function splitBytes(line: Bytes): Bytes[] {
     start.lastIndex = end + 1;
   }
 }
-
-/** Finds the end of a quoted part. A regular expression would overflow its stack on a long one. */
-function closingQuote(line: Bytes, from: number, quote: string): number {
-  let at = from;
-  for (; at < line.length && line[at] !== quote; at++) {
-    if (line[at] === "\\" && (quote === '"' || line[at + 1] === "'")) at++;
-  }
-  return at;
-}
-
-const unescaped = (bytes: Bytes): Bytes =>
-  bytes.replace(/\\x([\da-fA-F]{2})|\\(.)/gs, (_, hex: string | undefined, other: string) =>
-    hex === undefined
-      ? (ESCAPES.get(other) ?? other)
-      : String.fromCharCode(Number.parseInt(hex, 16)),
-  );

@@ -1,18 +1,14 @@
 // Splits a line of redis.conf into words, with the quoting rules of Redis.
 
+import { fromLatin1 } from "../../base/latin1.ts";
+import { closingQuote, unescaped } from "../../base/redis-quoting.ts";
+import { decodeUtf8 } from "../../base/utf8.ts";
+
 /** The words of a line, or the reason why the line is invalid. */
 export type SplitLine =
   { readonly words: readonly string[] } | { readonly fault: string; readonly column: number };
 
 const SPACE = /[\s\u200b\u2060]/;
-
-const ESCAPES: ReadonlyMap<string, string> = new Map([
-  ["n", "\n"],
-  ["r", "\r"],
-  ["t", "\t"],
-  ["b", "\b"],
-  ["a", "\x07"],
-]);
 
 /**
  * Returns the words of a line. A comment or an empty line has none. Unlike Redis, this function
@@ -37,7 +33,7 @@ export function splitLine(line: string, isWindows = false): SplitLine {
         return { fault: `a ${quote} is not closed: end the value with one`, column: at + 1 };
       }
       const inside = line.slice(at + 1, end);
-      word += path ?? (quote === '"' ? unescaped(inside) : inside.replaceAll("\\'", "'"));
+      word += path ?? (quote === '"' ? unescapedText(inside) : inside.replaceAll("\\'", "'"));
       at = end + 1;
       if (at < line.length && !SPACE.test(line[at]!)) {
         const fault = `a closing ${quote} must be followed by a space: write \\${quote} for a ${quote} inside quotes`;
@@ -69,20 +65,9 @@ function windowsPath(name: string, line: string, opening: number, isWindows: boo
   return /^[a-z]:\\(?!\\)/i.test(text) || (isWindows && hasSingle) ? text : undefined;
 }
 
-function closingQuote(line: string, opening: number): number | undefined {
-  const quote = line[opening];
-  for (let at = opening + 1; at < line.length; at++) {
-    if (line[at] === quote) return at;
-    if (line[at] === "\\" && (quote === '"' || line[at + 1] === "'")) at++;
-  }
-  return undefined;
-}
-
 /** Replaces the escapes of a double-quoted value. A run of \xHH escapes is read as UTF-8. */
-function unescaped(text: string): string {
-  return text.replace(/((?:\\x[\da-fA-F]{2})+)|\\(.)/gs, (_, run?: string, char?: string) => {
-    if (run === undefined) return ESCAPES.get(char!) ?? char!;
-    const bytes = Uint8Array.from(run.split("\\x").slice(1), (hex) => Number.parseInt(hex, 16));
-    return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-  });
+function unescapedText(text: string): string {
+  return text.replace(/((?:\\x[\da-fA-F]{2})+)|\\./gs, (match, run?: string) =>
+    run === undefined ? unescaped(match) : decodeUtf8(fromLatin1(unescaped(run))),
+  );
 }
