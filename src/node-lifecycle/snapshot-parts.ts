@@ -5,7 +5,7 @@ import type { HostPort } from "../base/host-port.ts";
 import type { EntropyFace } from "../codec/entropy.ts";
 import type { EntropyCipher } from "../codec/entropy-format.ts";
 import type { RespRequestFace } from "../codec/resp-request.ts";
-import type { CommandConnection } from "../native-snapshot/commands/command-runner.ts";
+import type { CommandConnection } from "../native-snapshot/commands/pipeline.ts";
 import type { RecordsLog } from "../native-snapshot/log-snapshot.ts";
 import type { SnapshotSink, SnapshotSource } from "../native-snapshot/program-snapshots.ts";
 import type { StagingParts } from "../native-snapshot/staged-bytes.ts";

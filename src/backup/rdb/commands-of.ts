@@ -29,15 +29,6 @@ const DEL = word("DEL");
 /** Limits a command to about 1,000 words, and to 256 KiB unless a single element is larger. */
 const isFull: IsFull = (wordCount, bytes, nextBytes) =>
   wordCount >= 1000 || (bytes > 0 && bytes + nextBytes > 256 * 1024);
-/** Approximate protocol overhead per argument, in bytes. */
-const ARGUMENT_BYTES = 16;
-
-/** Returns approximately how many bytes a command takes as a request. */
-export function weightOf(command: Command): number {
-  let bytes = 0;
-  for (const { length } of command) bytes += length + ARGUMENT_BYTES;
-  return bytes;
-}
 
 /** Returns whether an expiry, which is 0 for never, has passed at the time `now`. */
 export const hasPassed = (expiry: number | bigint, now: number): boolean =>

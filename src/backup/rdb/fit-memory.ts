@@ -3,6 +3,7 @@
 
 import { shownKey } from "../../base/shown-key.ts";
 import { stringOf } from "../../codec/resp-value.ts";
+import { weightOf } from "../../native-snapshot/commands/command-words.ts";
 import { itemsOf, numberOf } from "../../native-snapshot/commands/reply-values.ts";
 import {
   ceilingFor,
@@ -21,7 +22,6 @@ import { MAX_SPREAD, pageCapacity } from "../../store/capacity.ts";
 import { isStrictIn } from "../../store/strict-setting.ts";
 import { type LoadKernel, Scale } from "../scale.ts";
 import { TimeSlice } from "../time-slice.ts";
-import { weightOf } from "./commands-of.ts";
 import { misfit } from "./fit.ts";
 import { KeyReader } from "./key-reader.ts";
 import { dividedCommandsOf } from "./long-values.ts";

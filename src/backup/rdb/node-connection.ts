@@ -4,7 +4,7 @@ import type { RingletError } from "../../base/errors.ts";
 import type { NodeConnection as Connection } from "../../client/pipelined-client.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
-import type { CommandConnection } from "../../native-snapshot/commands/command-runner.ts";
+import type { CommandConnection } from "../../native-snapshot/commands/pipeline.ts";
 import type { Command } from "../../native-snapshot/commands/read-commands.ts";
 import { errorOf, itemsOf } from "../../native-snapshot/commands/reply-values.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
@@ -64,7 +64,7 @@ export class NodeConnection {
   sent = 0;
   /** The number of those that write. Callers add all of them. */
   writes = 0;
-  /** The number of calls of ask() that wait for a reply. */
+  /** The number of calls of ask() and awaitReplies() that wait for a reply. */
   #owedReplies = 0;
   #closedBecause: string | undefined;
 
@@ -113,6 +113,12 @@ export class NodeConnection {
       this.#owedReplies++;
       this.client.send(command, answered, failed);
     });
+  }
+
+  /** Waits for commands that were sent directly to `client`, so that limitSilence() covers them. */
+  async awaitReplies(answered: Promise<void>): Promise<void> {
+    this.#owedReplies++;
+    await answered.finally(() => this.#owedReplies--);
   }
 
   /** Closes the connection if it owes a reply and stays silent. Returns a function that ends the watch. */

@@ -9,12 +9,17 @@ import { latin1 } from "../../base/latin1.ts";
 import { shownKey } from "../../base/shown-key.ts";
 import type { CommandFailure } from "../../native-snapshot/commands/command-runner.ts";
 import { selecting, word } from "../../native-snapshot/commands/command-words.ts";
+import {
+  Pipeline,
+  reasonOf,
+  type SendError,
+  WINDOW_BYTES,
+} from "../../native-snapshot/commands/pipeline.ts";
 import type { Command } from "../../native-snapshot/commands/read-commands.ts";
-import { errorOf } from "../../native-snapshot/commands/reply-values.ts";
 import { digestOfEncoded } from "../../rdb/digest-value.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
 import { TimeSlice } from "../time-slice.ts";
-import { hasPassed, type KeyPart, weightOf } from "./commands-of.ts";
+import { hasPassed, type KeyPart } from "./commands-of.ts";
 import { sealOf } from "./digest-fields.ts";
 import { strictDatabasesOf } from "./fit-memory.ts";
 import type { ImportCheck } from "./import-check.ts";
@@ -29,13 +34,11 @@ import type { ReadBack } from "./read-back.ts";
 import { inSlices } from "./seal-check.ts";
 import { sendRun } from "./send-run.ts";
 
-/** Maximum bytes of commands in flight to one node. */
-const AHEAD_BYTES = 1024 * 1024;
 /**
  * The writer waits for all replies after this many bytes at most, which a failure makes it repeat.
  * The node is idle during that wait.
  */
-const MAX_UNCONFIRMED_BYTES = 8 * AHEAD_BYTES;
+const MAX_UNCONFIRMED_BYTES = 8 * WINDOW_BYTES;
 const READ_DIGESTS = [word("MDIGEST")];
 
 /**
@@ -130,7 +133,7 @@ class KeyWriter {
   async #writeRun(run: KeyRun): Promise<boolean> {
     const batch = this.#batches[0]!;
     if (run.commands > 0 && !(await this.#select(batch, run.database))) return false;
-    batch.sendRun(run);
+    batch.writeRun(run);
     if (run.digests !== undefined) batch.readBack?.addRun(run.digests, this.#sent.boundary);
     this.#pass(batch, run.database, run.keys, run.keys + run.expired, run.digests?.sealSum);
     return !batch.isFull || this.#makeRoom(batch);
@@ -150,7 +153,7 @@ class KeyWriter {
       if (this.#slice.isOver) await this.#slice.next();
       if (!isWanted) continue;
       if (batch.isFull && !(await this.#makeRoom(batch))) return false;
-      batch.send(command);
+      batch.write(command);
       written = 1;
     }
     const seal = value && (await this.#digest(part, value, written > 0 ? batch : undefined));
@@ -194,8 +197,7 @@ class KeyWriter {
     if (batch.database === database) return true;
     const isFirst = batch.database === undefined;
     batch.requestDigests();
-    batch.database = database;
-    batch.send(selecting(database), false);
+    batch.select(database);
     await batch.settled();
     // The first SELECT of a shard does not wait for the batches of the other shards.
     return (isFirst && batch.failure === undefined) || this.#confirm();
@@ -251,72 +253,57 @@ type KeyFailure = CommandFailure & { readonly key: Uint8Array | undefined };
 const REFUSED_VALUE = /^(ERR|WRONGTYPE) /;
 
 /** The commands in flight to one node. */
-class Batch {
+class Batch extends Pipeline<KeyFailure> {
   readonly node: NodeConnection;
   readonly readBack: ReadBack | undefined;
   /** The selected database. */
   database: number | undefined;
   /** The number of keys that were sent completely since the last confirmation. */
   keys = 0;
-  /** The first failure. */
-  failure: KeyFailure | undefined;
-  #waiting = 0;
-  #waitingBytes = 0;
-  #unconfirmedBytes = 0;
+  #confirmedBytes = 0;
   /** Starts low, so that an attempt makes progress between frequent failures. */
-  #maxUnconfirmedBytes = AHEAD_BYTES;
-  #onReply: (() => void) | undefined;
+  #maxUnconfirmedBytes = WINDOW_BYTES;
 
   constructor(node: NodeConnection, readBack: ReadBack | undefined) {
+    super(node.client);
     this.node = node;
     this.readBack = readBack;
   }
 
-  /** True if the caller must wait for replies before it sends more. */
-  get isFull(): boolean {
-    return this.#waitingBytes >= AHEAD_BYTES || this.mustConfirm;
+  override get isFull(): boolean {
+    return super.isFull || this.mustConfirm;
   }
 
   /** True if the caller must wait for all replies. */
   get mustConfirm(): boolean {
-    return this.#unconfirmedBytes >= this.#maxUnconfirmedBytes || this.failure !== undefined;
+    const unconfirmedBytes = this.sentBytes - this.#confirmedBytes;
+    return unconfirmedBytes >= this.#maxUnconfirmedBytes || this.failure !== undefined;
   }
 
-  send(command: Command, isWrite = true): void {
-    const bytes = weightOf(command);
-    this.#begin(bytes);
+  select(database: number): void {
+    this.database = database;
     this.node.sent++;
-    if (isWrite) this.node.writes++;
-    this.node.client.send(
-      command,
-      (reply) => this.#over(bytes, command, errorOf(reply)),
-      (error) => this.#over(bytes, command, error.message),
-    );
+    this.send(selecting(database));
   }
 
-  sendRun(run: KeyRun): void {
-    const bytes = run.requests.length;
-    this.#begin(bytes);
+  write(command: Command): void {
+    this.node.sent++;
+    this.node.writes++;
+    this.send(command);
+  }
+
+  writeRun(run: KeyRun): void {
     this.node.sent += run.commands;
     this.node.writes += run.commands;
-    sendRun(this.node.client, run, (failed) => this.#over(bytes, failed?.command, failed?.reason));
+    sendRun(this.node.client, run, this.track(run.requests.length));
   }
 
   /** Reads back the keys that have been sent completely. */
   requestDigests(): void {
-    this.#waiting++;
-    const over = (reason?: string) => this.#over(0, READ_DIGESTS, reason);
-    if (!this.readBack?.request(this.database!, over)) this.#waiting--;
-  }
-
-  /** Waits for all replies. */
-  settled(): Promise<void> {
-    return this.#until(() => this.#waiting === 0);
-  }
-
-  /** Waits for about half of the replies, so that the node has work until further commands arrive. */
-  halfSettled(): Promise<void> {
-    return this.#until(() => this.#waitingBytes <= AHEAD_BYTES / 2);
+    const over = this.track(0);
+    const answered = (error?: string) =>
+      over(error === undefined ? undefined : { command: READ_DIGESTS, error });
+    if (!this.readBack?.request(this.database!, answered)) over();
   }
 
   /** Records that all commands so far have succeeded. */
@@ -324,29 +311,12 @@ class Batch {
     if (this.mustConfirm) {
       this.#maxUnconfirmedBytes = Math.min(2 * this.#maxUnconfirmedBytes, MAX_UNCONFIRMED_BYTES);
     }
-    this.#unconfirmedBytes = 0;
+    this.#confirmedBytes = this.sentBytes;
   }
 
-  async #until(isDone: () => boolean): Promise<void> {
-    if (isDone()) return;
-    await new Promise<void>((resolve) => (this.#onReply = () => void (isDone() && resolve())));
-    this.#onReply = undefined;
-  }
-
-  #begin(bytes: number): void {
-    this.#waiting++;
-    this.#waitingBytes += bytes;
-    this.#unconfirmedBytes += bytes;
-  }
-
-  #over(bytes: number, command: Command | undefined, reason: string | undefined): void {
-    if (reason !== undefined) {
-      const name = latin1(command![0]!);
-      const key = name !== "SELECT" && REFUSED_VALUE.test(reason) ? command![1] : undefined;
-      this.failure ??= { name, key, reason };
-    }
-    this.#waiting--;
-    this.#waitingBytes -= bytes;
-    this.#onReply?.();
+  protected failureOf(error: SendError, command: Command): KeyFailure {
+    const [name, reason] = [latin1(command[0]!), reasonOf(error)];
+    const key = name !== "SELECT" && REFUSED_VALUE.test(reason) ? command[1] : undefined;
+    return { name, key, reason };
   }
 }

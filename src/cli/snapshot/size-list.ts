@@ -1,7 +1,6 @@
 // Measures the keys of a snapshot, so that a node can check whether it has enough memory. The
 // format of the size list is described in native-snapshot/fit-check.ts.
 
-import { weightOf } from "../../backup/rdb/commands-of.ts";
 import { Scale } from "../../backup/scale.ts";
 import { RING_FORMAT, type RingFormatName } from "../../base/ring-format.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
@@ -9,6 +8,7 @@ import type { Codec } from "../../codec/codec.ts";
 import { commands as rows } from "../../commands/commands.ts";
 import { decodeWrite, FRAME, frameHead } from "../../link/frame.ts";
 import { kindOf } from "../../native-snapshot/any-snapshot.ts";
+import { weightOf } from "../../native-snapshot/commands/command-words.ts";
 import {
   keyOf,
   nameOf,

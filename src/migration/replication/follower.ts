@@ -9,7 +9,6 @@ import { readLoggedCommands } from "../../backup/aof/logged-commands.ts";
 import { keyword } from "../../backup/aof/rewrite.ts";
 import type { CrossSlot } from "../../backup/cross-slot.ts";
 import { MigrationError } from "../../backup/migration-errors.ts";
-import { weightOf } from "../../backup/rdb/commands-of.ts";
 import { requireFit } from "../../backup/rdb/fit.ts";
 import { requireMemory, requireMemoryWhenEmpty } from "../../backup/rdb/fit-memory.ts";
 import { loadFunctions, modulesNote, watchEvictions } from "../../backup/rdb/import-checked.ts";
@@ -22,7 +21,7 @@ import type { RdbFile } from "../../backup/rdb/rdb-file.ts";
 import { TimeSlice } from "../../backup/time-slice.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
-import { selecting } from "../../native-snapshot/commands/command-words.ts";
+import { selecting, weightOf } from "../../native-snapshot/commands/command-words.ts";
 import { type Command, nameOf, selected } from "../../native-snapshot/commands/read-commands.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { clearTimeout, performance, setTimeout, sleep } from "../../runtime/node/real-time.ts";
@@ -198,8 +197,8 @@ export class Follower {
       }
     } finally {
       // Commands that are still in flight must not take effect after the target has been emptied.
-      await this.#writer.settled().catch(() => {});
-      if (this.#writer.hasFailed) this.#noteInexact();
+      await this.#writer.confirm().catch(() => {});
+      if (this.#writer.failure !== undefined) this.#noteInexact();
       this.#node.close();
     }
   }
@@ -318,7 +317,7 @@ export class Follower {
     if (database !== undefined) check?.request(database);
     this.#database = 0;
     this.#writer.send(selecting(0));
-    await this.#writer.settled();
+    await this.#writer.confirm();
     check?.finish(contents.keys - keys);
     progress.note(`copied ${keys} keys${modulesNote([...contents.modules])}`);
     return true;
@@ -381,7 +380,7 @@ export class Follower {
     const route = part?.route(name, command) ?? true;
     if (route !== true) {
       this.writes++;
-      return route ? this.#writer.settled().then(() => route(this.#node)) : undefined;
+      return route ? this.#writer.confirm().then(() => route(this.#node)) : undefined;
     }
     if (REPLACES_DATABASES.has(name)) return this.#replace(name, command);
     if (crossSlot?.spans(name, command)) {
@@ -413,10 +412,10 @@ export class Follower {
 
   /** Sends a command that concerns whole databases, with no other command in flight. */
   async #replace(name: string, command: Command): Promise<void> {
-    await this.#writer.settled();
+    await this.#writer.confirm();
     const work = () => {
       this.#send(name, command);
-      return this.#writer.settled();
+      return this.#writer.confirm();
     };
     const pair = name === "swapdb" ? [1, 2].map((at) => Number(keyword(command, at))) : [];
     await this.#target.replacing(work, pair.includes(0) ? Math.max(...pair) : undefined);
@@ -443,7 +442,7 @@ export class Follower {
   /** Waits for the previous batch. `applied` is called when the current batch has been applied. */
   async #endBatch(applied?: () => void): Promise<void> {
     const previous = this.#inFlight;
-    this.#inFlight = this.#writer.settled().then(applied);
+    this.#inFlight = this.#writer.confirm().then(applied);
     // The next batch or tick reports the failure.
     this.#inFlight.catch(() => {});
     await previous;

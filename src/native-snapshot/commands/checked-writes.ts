@@ -55,7 +55,7 @@ export class CheckedWrites {
   run(command: Command, key: Uint8Array | undefined): void {
     if (key === undefined || !(this.#open && sameBytes(this.#open.key, key))) this.end();
     if (key === undefined || !this.#isChecking) {
-      this.#runner.run(command);
+      this.#runner.send(command);
       return;
     }
     this.#open ??= { key, commands: [], bytes: 0 };
@@ -63,7 +63,7 @@ export class CheckedWrites {
     open.commands.push(command);
     for (const { length } of command) open.bytes += length;
     if (open.bytes <= MAX_TRANSACTION_BYTES) return;
-    for (const one of open.commands.splice(0)) this.#runner.run(one);
+    for (const one of open.commands.splice(0)) this.#runner.send(one);
   }
 
   take(mark: Mark): void {
@@ -82,7 +82,8 @@ export class CheckedWrites {
     const name = latin1(open.key);
     readings.set(name, undefined);
     if (open.commands.length === 0) return;
-    this.#runner.runAtomically([...open.commands, [MDIGEST, open.key]], (replies) =>
+    const commands = [...open.commands, [MDIGEST, open.key]].map((one) => [one] as const);
+    this.#runner.sendAtomically(commands, (replies) =>
       readings.set(name, itemsOf(replies.at(-1))[0]),
     );
   }

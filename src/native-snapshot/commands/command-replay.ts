@@ -5,6 +5,7 @@
  * Such a file assumes an empty database. Each key is therefore deleted before its first command,
  * which makes applying a stream idempotent. Keys that the stream does not mention are unchanged.
  */
+
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { RequestLimits } from "../../codec/request-writer.ts";
@@ -16,8 +17,9 @@ import { nextTurn } from "../turns.ts";
 import { type CheckedStream, CheckedWrites } from "./checked-writes.ts";
 import { CommandCheck, type CommandRefusal, FRAMING } from "./command-check.ts";
 import { type AskServer, KnownCommands, keysOf } from "./command-facts.ts";
-import { type CommandConnection, CommandRunner } from "./command-runner.ts";
+import { CommandRunner } from "./command-runner.ts";
 import { KnownKeys } from "./known-keys.ts";
+import type { CommandConnection } from "./pipeline.ts";
 import { type Command, nameOf, readMarkedCommands, selected } from "./read-commands.ts";
 import { type Releaser, releaser } from "./released-entries.ts";
 import { errorOf } from "./reply-values.ts";
@@ -151,7 +153,7 @@ async function* sendBatches(
   const seen = new KnownKeys(seed);
   const checks = to instanceof CheckedWrites ? to : undefined;
   const run = (command: Command, key?: Uint8Array) =>
-    to instanceof CheckedWrites ? to.run(command, key) : to.run(command);
+    to instanceof CheckedWrites ? to.run(command, key) : to.send(command);
   let database = 0;
   for await (const batch of batches) {
     let records = 0;

@@ -19,3 +19,13 @@ export const expiring = (key: Uint8Array, expiry: bigint): Command[] =>
   expiry === 0n ? [] : [words(["PEXPIREAT", key, String(expiry)])];
 
 export const selecting = (database: number): Command => words(["SELECT", String(database)]);
+
+/** Approximate protocol overhead per argument, in bytes. */
+const ARGUMENT_BYTES = 16;
+
+/** Returns approximately how many bytes a command takes as a request. */
+export function weightOf(command: Command): number {
+  let bytes = 0;
+  for (const { length } of command) bytes += length + ARGUMENT_BYTES;
+  return bytes;
+}

@@ -66,9 +66,9 @@ async function* sendTranslated(
     for (const frame of frames) {
       let isFirst = true;
       for (const { database, commands, continues } of translator.translate(frame)) {
-        if (database !== selected) runner.run(selecting(database));
+        if (database !== selected) runner.send(selecting(database));
         selected = database;
-        for (const command of commands) runner.run(release(command, database));
+        for (const command of commands) runner.send(release(command, database));
         if (!continues) records++;
         if (!isFirst) yield 0;
         isFirst = false;

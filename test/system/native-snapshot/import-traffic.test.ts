@@ -163,14 +163,14 @@ function loseRecord(): void {
 
 /** Makes the receiver change the value of the key "victim" in a single command. */
 function changeCommand(): void {
-  const { run } = CommandRunner.prototype;
-  vi.spyOn(CommandRunner.prototype, "run").mockImplementation(function (
+  const { send } = CommandRunner.prototype;
+  vi.spyOn(CommandRunner.prototype, "send").mockImplementation(function (
     this: CommandRunner,
     command,
-    answered,
+    ...rest
   ) {
     const isVictim =
       command.length === 3 && Buffer.from(command[1] as Uint8Array).includes("victim");
-    run.call(this, isVictim ? command.with(2, "wrong") : command, answered);
+    send.call(this, isVictim ? command.with(2, Buffer.from("wrong")) : command, ...rest);
   });
 }

@@ -289,14 +289,14 @@ describe("a file without digests", () => {
     const path = join(temporaryFolder(), "appendonly.aof");
     writeFileSync(path, logOf("SET victim 1 PXAT 9000000000000", "RPUSH list a", "INCR victim"));
     expect(await importTo(await startNode(), path)).toContain(`; verified 2 keys ${AGAINST_FILE}`);
-    const { run: send } = CommandRunner.prototype;
-    vi.spyOn(CommandRunner.prototype, "run").mockImplementation(function (
+    const { send } = CommandRunner.prototype;
+    vi.spyOn(CommandRunner.prototype, "send").mockImplementation(function (
       this: CommandRunner,
       command,
-      answered,
+      ...rest
     ) {
       if (String(Buffer.from(command[0] as Uint8Array)) !== "PEXPIREAT")
-        send.call(this, command, answered);
+        send.call(this, command, ...rest);
     });
     await expect(importTo(await startNode(), path)).rejects.toThrow('"victim" (different)');
   });

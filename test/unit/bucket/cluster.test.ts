@@ -164,7 +164,7 @@ describe("the backup of a strict cluster", () => {
 describe("a cluster that has lost its disks", () => {
   /**
    * Returns a cluster whose data is also in the restored prefix "b". With 15 keys, the import needs
-   * a second batch (AHEAD_BYTES in write-keys.ts is 1 MiB).
+   * a second batch (WINDOW_BYTES in pipeline.ts is 1 MiB).
    */
   async function filled(keys: number) {
     const cluster = await BackedUpCluster.start();

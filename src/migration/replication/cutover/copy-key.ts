@@ -2,11 +2,10 @@
 // uses the connections of the comparison, so it works however the first copy was made.
 
 import { joinMigration } from "../../../backup/migration-marker.ts";
-import { weightOf } from "../../../backup/rdb/commands-of.ts";
 import { dividedCommandsOf } from "../../../backup/rdb/long-values.ts";
 import { MemoryFile } from "../../../backup/rdb/memory-file.ts";
 import { stringOf } from "../../../codec/resp-value.ts";
-import { expiring, words } from "../../../native-snapshot/commands/command-words.ts";
+import { expiring, weightOf, words } from "../../../native-snapshot/commands/command-words.ts";
 import { expiringField } from "../../../native-snapshot/commands/key-commands.ts";
 import { type Command, nameOf } from "../../../native-snapshot/commands/read-commands.ts";
 import {
