@@ -4,7 +4,8 @@ import { messageOf } from "../base/errors.ts";
 import { latin1 } from "../base/latin1.ts";
 import { sameBytes } from "../base/same-bytes.ts";
 import { secretOf } from "../doors/http-api/door.ts";
-import { looksLikeTicket, type Tickets } from "../server/tickets/tickets.ts";
+import { looksLikeTicket } from "../server/tickets/ticket-shape.ts";
+import type { Tickets } from "../server/tickets/tickets.ts";
 
 export interface LoginRules {
   readonly password: string;

@@ -17,7 +17,8 @@ import type { ArgumentReader } from "../store/arguments.ts";
 import { CommandError } from "../store/command.ts";
 import { type ClientState, DEFAULT_USER, type User } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
-import { looksLikeTicket, type Ticket, type Tickets } from "./tickets/tickets.ts";
+import { looksLikeTicket } from "./tickets/ticket-shape.ts";
+import type { Ticket, Tickets } from "./tickets/tickets.ts";
 import { AclLog, type DeniedAccess } from "./users/acl-log.ts";
 import type { UserDirectory } from "./users/user-directory.ts";
 

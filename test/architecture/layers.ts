@@ -70,6 +70,10 @@ const LOADED_LATER: Readonly<Record<string, readonly string[]>> = {
 /** Runtime-neutral npm packages, which a neutral layer may import. */
 const NEUTRAL_PACKAGES: ReadonlySet<string> = new Set([
   "@noble/hashes/sha2.js",
+  "jose/decode/protected_header",
+  "jose/jws/compact/verify",
+  "jose/jwt/decode",
+  "jose/key/import",
   "msgpackr/pack",
   "porter2",
   "yaml",

@@ -11,7 +11,7 @@ import { RingletError } from "../../base/errors.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
-import { looksLikeTicket } from "../../server/tickets/tickets.ts";
+import { looksLikeTicket } from "../../server/tickets/ticket-shape.ts";
 import { UsageError } from "../arguments/given.ts";
 import { askNode } from "../connect/node-session.ts";
 import { CannotAskError, CannotSnapshotError } from "../refusals.ts";

@@ -202,7 +202,7 @@ export async function ticketsOf(
   audiences: readonly string[] = [DEFAULT_CLUSTER_NAME],
   log: Logger,
 ): Promise<Tickets> {
-  const tickets = new Tickets({ subtle: crypto.subtle, audiences });
+  const tickets = new Tickets({ audiences });
   logSkippedKeys(await tickets.useKeys(keys), log);
   return tickets;
 }

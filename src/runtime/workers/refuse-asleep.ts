@@ -7,7 +7,7 @@ import type { JsonCommand } from "../../doors/http-api/json-command.ts";
 import { readTarget } from "../../doors/http-api/path-command.ts";
 import { lowerCaseArgument } from "../../doors/http-api/unanswerable.ts";
 import { loginError } from "../../regions/login-check.ts";
-import { looksLikeTicket } from "../../server/tickets/tickets.ts";
+import { looksLikeTicket } from "../../server/tickets/ticket-shape.ts";
 import { hasStoredUsers } from "../../server/users/users.ts";
 import { AREA } from "../../store/persistence.ts";
 import { webRuntime } from "../web/web-runtime.ts";

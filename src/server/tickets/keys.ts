@@ -3,6 +3,7 @@
  * Key, or a plain-text secret. The type of a key determines its algorithm, so a ticket cannot
  * choose one.
  */
+import { importJWK } from "jose/key/import";
 import { decodeBase64Url } from "../../base/base64.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -16,7 +17,7 @@ export interface TicketKey {
   readonly id: string | undefined;
   /** A fingerprint that depends only on the key material, not on its ID or when it was read. */
   readonly print: string;
-  readonly key: CryptoKey;
+  readonly key: CryptoKey | Uint8Array;
 }
 
 /** The minimum length of a secret, which is the length of its signatures (RFC 7518, 3.2). */
@@ -25,10 +26,6 @@ export const MIN_SECRET_BYTES = 32;
  * The maximum number of keys in a set. A ticket without a key ID is checked against all of them.
  */
 export const MAX_KEYS = 64;
-
-const HMAC = { name: "HMAC", hash: "SHA-256" };
-const P256 = { name: "ECDSA", namedCurve: "P-256" };
-const ED25519 = { name: "Ed25519" };
 
 /** The result of reading a key file. */
 export interface TicketKeys {
@@ -41,12 +38,12 @@ export interface TicketKeys {
  * Reads the keys in `text`. Keys in a set that are for other uses or of unknown types are skipped
  * (RFC 7517, 5). Rejects with RingletError TICKET_KEYS_BAD if no key is usable.
  */
-export async function readTicketKeys(text: string, subtle: SubtleCrypto): Promise<TicketKeys> {
+export async function readTicketKeys(text: string): Promise<TicketKeys> {
   const written = text.trim();
-  if (!/^[[{]/.test(written)) return { keys: [await readSecret(written, subtle)], passedOver: [] };
+  if (!/^[[{]/.test(written)) return { keys: [readSecret(written)], passedOver: [] };
   const given = parseJson(written);
   const list = Array.isArray(given) ? given : (given as Jwk).keys;
-  if (list === undefined) return { keys: [await readKey(given, subtle)], passedOver: [] };
+  if (list === undefined) return { keys: [await readKey(given)], passedOver: [] };
   if (!Array.isArray(list) || list.length === 0) {
     throw bad(`"keys" must be a list of 1 to ${MAX_KEYS} keys`);
   }
@@ -54,7 +51,7 @@ export async function readTicketKeys(text: string, subtle: SubtleCrypto): Promis
   const passedOver: string[] = [];
   for (const [i, one] of list.entries()) {
     try {
-      keys.push(await readKey(one, subtle));
+      keys.push(await readKey(one));
     } catch (error) {
       if (!(error instanceof KeyFault)) throw error;
       passedOver.push(`${nameOf(one) ?? `number ${i + 1}`}: ${error.reason}`);
@@ -85,7 +82,7 @@ const PUBLIC_KEY =
  * Reads a secret, which must be a single word. Longer text might be a public key, which would let
  * anyone sign tickets.
  */
-function readSecret(text: string, subtle: SubtleCrypto): Promise<TicketKey> {
+function readSecret(text: string): TicketKey {
   if (text === "")
     throw bad(`it is empty: give JSON Web Keys, or a secret of at least ${MIN_SECRET_BYTES} bytes`);
   if (/\s/.test(text)) {
@@ -97,39 +94,33 @@ function readSecret(text: string, subtle: SubtleCrypto): Promise<TicketKey> {
   if (PUBLIC_KEY.test(text)) {
     throw bad("it is a public key, not a secret: give it as a JSON Web Key");
   }
-  return importSecret(new TextEncoder().encode(text), undefined, subtle);
+  return secretKey(new TextEncoder().encode(text), undefined);
 }
 
-async function importSecret(
-  secret: Uint8Array<ArrayBuffer>,
-  id: string | undefined,
-  subtle: SubtleCrypto,
-): Promise<TicketKey> {
+function secretKey(secret: Uint8Array, id: string | undefined): TicketKey {
   if (secret.length < MIN_SECRET_BYTES) {
     throw bad(`a secret must have at least ${MIN_SECRET_BYTES} bytes`);
   }
-  const key = await subtle.importKey("raw", secret, HMAC, false, ["verify"]);
-  return { algorithm: "HS256", id, print: `HS256 ${secret.join()}`, key };
+  return { algorithm: "HS256", id, print: `HS256 ${secret.join()}`, key: secret };
 }
 
 /** A JSON Web Key. Only its string members are used. */
 type Jwk = Readonly<Record<string, unknown>>;
 
-async function readKey(given: unknown, subtle: SubtleCrypto): Promise<TicketKey> {
+async function readKey(given: unknown): Promise<TicketKey> {
   if (typeof given !== "object" || given === null) throw bad("a key must be a JSON object");
   const jwk = given as Jwk;
-  const id = nameOf(jwk);
   const kind = `${jwk.kty ?? "unknown"} ${jwk.crv ?? ""}`.trim();
   switch (kind) {
     case "oct":
       requireAlgorithm(jwk, "HS256");
-      return importSecret(decoded(jwk, "k"), id, subtle);
+      return secretKey(decoded(jwk, "k"), nameOf(jwk));
     case "EC P-256":
       requireAlgorithm(jwk, "ES256");
-      return importPublic(jwk, ["x", "y"], { algorithm: "ES256", id, means: P256 }, subtle);
+      return importPublic(jwk, ["x", "y"], "ES256");
     case "OKP Ed25519":
       requireAlgorithm(jwk, "EdDSA", "Ed25519");
-      return importPublic(jwk, ["x"], { algorithm: "EdDSA", id, means: ED25519 }, subtle);
+      return importPublic(jwk, ["x"], "EdDSA");
     default:
       throw bad(`the key type ${kind} is not supported: use oct, EC P-256 or OKP Ed25519`);
   }
@@ -139,20 +130,18 @@ async function readKey(given: unknown, subtle: SubtleCrypto): Promise<TicketKey>
 async function importPublic(
   jwk: Jwk,
   coordinates: readonly string[],
-  facts: Pick<TicketKey, "algorithm" | "id"> & { readonly means: { readonly name: string } },
-  subtle: SubtleCrypto,
+  algorithm: TicketAlgorithm,
 ): Promise<TicketKey> {
-  const { algorithm, id, means } = facts;
   const point = Object.fromEntries(
     coordinates.map((name) => {
       decoded(jwk, name);
       return [name, jwk[name] as string];
     }),
   );
-  const data = { kty: jwk.kty, crv: jwk.crv, ...point } as JsonWebKey;
+  const print = `${algorithm} ${Object.values(point).join(" ")}`;
   try {
-    const key = await subtle.importKey("jwk", data, means, false, ["verify"]);
-    return { algorithm, id, print: `${algorithm} ${Object.values(point).join(" ")}`, key };
+    const key = await importJWK({ kty: jwk.kty, crv: jwk.crv, ...point } as JsonWebKey, algorithm);
+    return { algorithm, id: nameOf(jwk), print, key };
   } catch (cause) {
     throw bad(`a key for ${algorithm} is invalid`, cause);
   }

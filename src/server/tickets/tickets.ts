@@ -3,10 +3,12 @@
  * (RFC 7519) in compact form (RFC 7515, 3.1), signed with one of the node's keys. It carries an
  * expiration time and permissions (see grant.ts).
  */
-import { decodeBase64Url } from "../../base/base64.ts";
+import { decodeProtectedHeader } from "jose/decode/protected_header";
+import { compactVerify } from "jose/jws/compact/verify";
+import { decodeJwt } from "jose/jwt/decode";
 import { RingletError } from "../../base/errors.ts";
 import { type Grant, readGrant } from "../../engine/permissions/grant.ts";
-import { readTicketKeys, type TicketAlgorithm, type TicketKey } from "./keys.ts";
+import { readTicketKeys, type TicketKey } from "./keys.ts";
 
 /** A verified ticket. */
 export interface Ticket {
@@ -27,21 +29,10 @@ export const CLOCK_LEAD_MS = 10_000;
 /** The number of tickets whose verification is cached. */
 const MAX_VERIFIED = 256;
 
-const TEXT = new TextEncoder();
-const UTF8 = new TextDecoder("utf-8", { fatal: true });
-
-/**
- * The WebCrypto parameters of each algorithm. JWTs and WebCrypto use the same ES256 signature
- * format.
- */
-const CHECKS = {
-  HS256: { name: "HMAC" },
-  ES256: { name: "ECDSA", hash: "SHA-256" },
-  EdDSA: { name: "Ed25519" },
-} as const satisfies Readonly<Record<TicketAlgorithm, object>>;
+/** Matches three parts in base64url. jose would also accept padding and whitespace. */
+const COMPACT_FORM = /^[\w-]*\.[\w-]*\.[\w-]*$/;
 
 export interface TicketsParts {
-  readonly subtle: SubtleCrypto;
   /** The accepted values of the optional "aud" claim. */
   readonly audiences: readonly string[];
 }
@@ -61,7 +52,7 @@ export class Tickets {
    * skipped keys. Rejects with RingletError TICKET_KEYS_BAD.
    */
   async useKeys(text: string): Promise<readonly string[]> {
-    const { keys, passedOver } = await readTicketKeys(text, this.#parts.subtle);
+    const { keys, passedOver } = await readTicketKeys(text);
     this.#keys = keys;
     this.#verified.clear();
     return passedOver;
@@ -92,33 +83,27 @@ export class Tickets {
 
   async #verify(token: string, now: number): Promise<Ticket> {
     if (token.length > MAX_TICKET_BYTES) throw bad(`it is longer than ${MAX_TICKET_BYTES} bytes`);
-    const [head, body, signature, ...more] = token.split(".");
-    const given = signature === undefined ? undefined : decodeBase64Url(signature);
-    if (given === undefined || more.length !== 0) throw bad("it is not a JSON Web Token");
+    if (!COMPACT_FORM.test(token)) throw malformed();
     // Trust no claim until the signature is verified. The header is used only to select the key.
-    const key = await this.#signer(readPart(head!), TEXT.encode(`${head}.${body}`), given);
+    const key = await this.#signer(token, readPart(token, decodeProtectedHeader));
     if (key === undefined) throw bad("none of the node's keys has signed it");
-    return this.#check(readPart(body!), key, now);
+    return this.#check(readPart(token, decodeJwt), key, now);
   }
 
-  /** Returns the key that signed `text`, if any. */
-  async #signer(
-    { alg, kid, crit }: Claims,
-    text: Uint8Array<ArrayBuffer>,
-    signature: Uint8Array<ArrayBuffer>,
-  ): Promise<TicketKey | undefined> {
+  /** Returns the key that signed `token`, if any. */
+  async #signer(token: string, { alg, kid, crit }: Claims): Promise<TicketKey | undefined> {
     if (crit !== undefined) throw bad("it requires unsupported extensions");
     // RFC 9864 names the algorithm after its curve, while RFC 8037 uses "EdDSA" for all curves.
     const algorithm = alg === "Ed25519" ? "EdDSA" : alg;
     for (const key of this.#keys) {
       if (key.algorithm !== algorithm) continue;
       if (kid !== undefined && key.id !== undefined && kid !== key.id) continue;
-      const check = CHECKS[key.algorithm];
-      if (await this.#parts.subtle.verify(check, key.key, signature, text)) return key;
+      if (await isSignedBy(token, key)) return key;
     }
     return undefined;
   }
 
+  /** jwtVerify() would allow the same clock difference for "exp" as for "nbf", and require "aud". */
   #check({ exp, nbf, aud, sub, ringlet }: Claims, { print }: TicketKey, now: number): Ticket {
     if (typeof exp !== "number" || !Number.isFinite(exp))
       throw bad('it has no expiration time ("exp")');
@@ -138,26 +123,28 @@ export class Tickets {
   }
 }
 
-/**
- * Returns true if a secret has the shape of a JWT: three parts, of which the first is a JSON
- * object.
- */
-export function looksLikeTicket(secret: string): boolean {
-  return /^ey[^.]*\.[^.]*\.[^.]*$/.test(secret);
-}
-
 type Claims = Readonly<Record<string, unknown>>;
 
-function readPart(part: string): Claims {
-  const bytes = decodeBase64Url(part);
+async function isSignedBy(token: string, { key }: TicketKey): Promise<boolean> {
   try {
-    const value: unknown = bytes && JSON.parse(UTF8.decode(bytes));
-    if (typeof value === "object" && value !== null) return value as Claims;
-  } catch {
-    // Fall through to the error below.
+    await compactVerify(token, key);
+    return true;
+  } catch (error) {
+    const { code } = error as { code?: string };
+    if (code === "ERR_JWS_SIGNATURE_VERIFICATION_FAILED") return false;
+    throw code === "ERR_JWS_INVALID" ? malformed() : error;
   }
-  throw bad("it is not a JSON Web Token");
 }
+
+function readPart(token: string, decode: (token: string) => object): Claims {
+  try {
+    return decode(token) as Claims;
+  } catch {
+    throw malformed();
+  }
+}
+
+const malformed = (): RingletError => bad("it is not a JSON Web Token");
 
 function bad(reason: string): RingletError {
   return new RingletError("TICKET_BAD", `the ticket is refused: ${reason}`);

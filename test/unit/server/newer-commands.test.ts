@@ -71,7 +71,7 @@ it.each([
   ["XDELEX other IDS 1 1-1", false],
   ["XACKDEL other g IDS 1 1-1", false],
 ])("a ticket allows %s: %s", (line, isAllowed) => {
-  const node = new TestNode({}, new Tickets({ subtle: crypto.subtle, audiences: [] }));
+  const node = new TestNode({}, new Tickets({ audiences: [] }));
   const client = node.connect();
   const grant = readGrant({ read: ["both:*"], write: ["both:*", "write:*"] }) as Grant;
   const [handle] = node.served.dispatcher.clients;

@@ -76,7 +76,7 @@ class Guarded extends TestNode {
   readonly #admin: TestClient;
 
   constructor(hasForeign: boolean) {
-    super({}, new Tickets({ subtle: crypto.subtle, audiences: [] }));
+    super({}, new Tickets({ audiences: [] }));
     this.#admin = this.enter({ admin: true });
     for (const command of [...OWN, ...(hasForeign ? FOREIGN : [])]) this.#admin.run(...command);
   }

@@ -21,7 +21,7 @@ export async function loadTicketKeys(
   log: Logger,
   flag = "--ticket-keys",
 ): Promise<TicketKeysFile> {
-  const tickets = new Tickets({ subtle: crypto.subtle, audiences });
+  const tickets = new Tickets({ audiences });
   const reload = async () => {
     const text = readNamedFile(path, "TICKET_KEYS_UNREADABLE", `${flag}: the file`);
     const bad = (reason: string, options?: ErrorOptions) =>

@@ -110,7 +110,7 @@ describe("requests on one connection", () => {
 
   it.each(["expired", "lost its key"])("fail at once if their ticket has %s", async (why) => {
     const [issuer, other] = [await issuerOf("ES256"), await issuerOf("EdDSA")];
-    const tickets = new Tickets({ subtle: crypto.subtle, audiences: [] });
+    const tickets = new Tickets({ audiences: [] });
     await tickets.useKeys(JSON.stringify(issuer.jwk));
     const { node, send } = await start({}, tickets);
     const ticket = await issuer.sign({

@@ -99,7 +99,7 @@ describe("a follower that does not read its pushes", () => {
 });
 
 describe("a client with a ticket", () => {
-  const tickets = () => new Tickets({ subtle: crypto.subtle, audiences: [] });
+  const tickets = () => new Tickets({ audiences: [] });
 
   /** Authenticates the most recent client with a ticket that has this claim. */
   function admit(node: TestNode, claim: object): void {

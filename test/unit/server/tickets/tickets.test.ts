@@ -4,11 +4,8 @@
  */
 import { createHmac } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
-import {
-  looksLikeTicket,
-  MAX_TICKET_BYTES,
-  Tickets,
-} from "../../../../src/server/tickets/tickets.ts";
+import { looksLikeTicket } from "../../../../src/server/tickets/ticket-shape.ts";
+import { MAX_TICKET_BYTES, Tickets } from "../../../../src/server/tickets/tickets.ts";
 import { type Issuer, issuerOf, SECRET } from "./issuer.ts";
 
 const NOW = Date.UTC(2026, 11, 23, 12);
@@ -25,7 +22,7 @@ beforeAll(async () => {
 });
 
 async function ticketsWith(keys: unknown): Promise<Tickets> {
-  const tickets = new Tickets({ subtle: crypto.subtle, audiences: ["shop"] });
+  const tickets = new Tickets({ audiences: ["shop"] });
   await tickets.useKeys(typeof keys === "string" ? keys : JSON.stringify(keys));
   return tickets;
 }
@@ -54,6 +51,11 @@ describe("a ticket is valid", () => {
   ])("%s", async (_, more) => {
     const token = await issuer("ES256").sign({ ...claims, ...more });
     expect(await (await ticketsWith(allKeys())).read(token, NOW)).toBeDefined();
+  });
+
+  it("if it has no kid, and a later key of its algorithm has signed it", async () => {
+    const tickets = await ticketsWith([(await issuerOf("ES256")).jwk, issuer("ES256").jwk]);
+    expect(await tickets.read(await issuer("ES256").sign(claims), NOW)).toBeDefined();
   });
 
   it("until it expires or its key is removed", async () => {
@@ -110,6 +112,20 @@ describe("a ticket is refused", () => {
     }
   });
 
+  it("if its signature has padding or whitespace", async () => {
+    const tickets = await ticketsWith(allKeys());
+    const token = await issuer("HS256").sign(claims);
+    for (const changed of [`${token}=`, `${token}\n`, `${token}AA`]) {
+      await expect(tickets.read(changed, NOW)).rejects.toThrow("not a JSON Web Token");
+    }
+  });
+
+  it("if it requires an extension, even one that jose knows", async () => {
+    const text = `${encoded({ alg: "HS256", b64: true, crit: ["b64"] })}.${encoded(claims)}`;
+    const token = `${text}.${createHmac("sha256", SECRET).update(text).digest("base64url")}`;
+    await expect((await ticketsWith(SECRET)).read(token, NOW)).rejects.toThrow("extensions");
+  });
+
   it("if its kid names a different key than the signing key", async () => {
     const token = await issuer("ES256").sign(claims, { kid: "EdDSA" });
     await expect((await ticketsWith(allKeys())).read(token, NOW)).rejects.toThrow(/none of/);
@@ -145,7 +161,7 @@ describe("a key set of an identity provider", () => {
   ];
 
   it("is loaded with its usable keys, and the other keys are reported", async () => {
-    const tickets = new Tickets({ subtle: crypto.subtle, audiences: [] });
+    const tickets = new Tickets({ audiences: [] });
     const keys = [...others.slice(0, 4), issuer("ES256").jwk, ...others.slice(4)];
     const passedOver = await tickets.useKeys(JSON.stringify({ keys }));
     expect(passedOver).toHaveLength(others.length);
