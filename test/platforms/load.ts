@@ -19,7 +19,7 @@ interface Writer {
   at: number;
 }
 
-/** Returns a client with the options of docs/cluster/one-url.md, which closes with the test. */
+/** Returns a client with the options of docs/cluster/clients.md, which closes with the test. */
 export function connect(url: string): Redis {
   const client = new Redis(url, { retryStrategy: () => 50, maxRetriesPerRequest: 200 });
   // The commands report what a lost connection has cost.

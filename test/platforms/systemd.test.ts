@@ -49,7 +49,7 @@ beforeAll(async () => {
 it("serves a strict cluster through a rolling restart, a reload, a crash and a full stop", async () => {
   onTestFinished(async () => void (await run("systemctl stop balancer ringlet2 ringlet3")));
   for (const unit of UNITS.slice(1)) await installCopy(unit, await settingsOf(unit));
-  const [balancer] = /^MEMBER1=.*/m.exec(guide("Start HAProxy", "cluster/one-url.md")[0]!)!;
+  const [balancer] = /^MEMBER1=.*/m.exec(guide("Start HAProxy", "cluster/production.md")[0]!)!;
   await run(`systemd-run --collect --same-dir --unit=balancer env ${balancer}`);
   for (const unit of UNITS) await ready(unit);
   await expect

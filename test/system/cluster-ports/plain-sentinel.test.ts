@@ -1,4 +1,4 @@
-// The Sentinel recipes of docs/cluster/clients.md on the plain ports of a cluster without flags.
+// The Sentinel recipes of docs/cluster/sentinel-and-cluster.md on a cluster without flags.
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,6 +1,7 @@
 // Tests the manual's short answers to everyday tasks, and the messages that it quotes.
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
+import { NODE_RULES } from "../../../src/health/rules.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { pathOf } from "../../../tools/docs/pages.ts";
 import { blocksOf, PageShell } from "../helpers/page-shell.ts";
@@ -79,4 +80,16 @@ it("quotes only messages that the sources have on the troubleshooting page", () 
     .map((text) => text.replace(/^(… |ERR |--\S+ )| …$/g, ""));
   expect(texts.length).toBeGreaterThan(30);
   expect(texts.filter((text) => !sources.includes(text))).toEqual([]);
+});
+
+it("explains every health rule of a node on the troubleshooting page", () => {
+  const sections = read("docs/troubleshooting.md").split(/^## /m);
+  const section = (title: string) => sections.find((text) => text.startsWith(title))!;
+  const missing = NODE_RULES.filter(
+    ({ code, unready, closes }) =>
+      (unready && !section("A node is not ready").includes(`\n| \`${code}\` |`)) ||
+      (closes && !section("A client was disconnected").includes(`\`${code}\``)),
+  );
+  expect(NODE_RULES.length).toBeGreaterThan(20);
+  expect(missing.map(({ code }) => code)).toEqual([]);
 });

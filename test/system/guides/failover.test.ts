@@ -1,4 +1,4 @@
-// Runs the programs of docs/cluster/failover.md. Clients with several addresses must fail over when their
+// Runs the programs of docs/cluster/clients.md. Clients with several addresses must fail over when their
 // member is killed.
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -123,7 +123,7 @@ it("haproxy.cfg sends keepalive probes as Redis does with its default of 300 s",
 });
 
 it("the manual recommends the client options that the tests use", () => {
-  const [javaScript, python] = blocksOf("docs/cluster/one-url.md", "Client options");
+  const [javaScript, python] = blocksOf("docs/cluster/clients.md", "Client options");
   const url = "redis://host";
   const calls: unknown[][] = [];
   function record(...args: unknown[]) {
