@@ -86,7 +86,7 @@ async function restoreOne(scene: Scene): Promise<Aftermath> {
   const image = await node.copyDisk();
   await ledger.write(node, 20);
   const isOld = random.chance(0.7);
-  // A copy from the last second may pass as current: see docs/operations/old-directories.md.
+  // A copy from the last second may pass as current: see docs/operations/recovery.md.
   await sleep(world, (isOld ? 4 : 1) * REPAIR_SETTLE_MS);
   scene.note(`a member returned to ${isOld ? "an old" : "a recent"} copy of its disk`, [node]);
   await node.restoreDisk(image);

@@ -81,10 +81,9 @@ it("docs/operations/bucket.md: the second run of a program continues from its bu
   for (const runs of ["1", "2"]) expect((await shell.program(text)).split("\n")).toContain(runs);
 });
 
-it("docs/operations/bucket-restore.md: data is restored, and moves into a home and back", async () => {
+it("docs/operations/bucket-backup.md: data is restored, and moves into a home and back", async () => {
   const shell = new PageShell();
-  const block = (heading: string) =>
-    blocksOf("docs/operations/bucket-restore.md", heading)[0]!.text;
+  const block = (heading: string) => blocksOf("docs/operations/bucket-backup.md", heading)[0]!.text;
   const urlOf = (name: string) => pathToFileURL(join(shell.folder, name)).href;
   await shell.program(blocksOf("docs/operations/bucket.md", "A first home")[0]!.text);
   shell.set("BUCKET", urlOf("bucket"));

@@ -1,4 +1,4 @@
-// Follows docs/operations/moving.md on machines with `--members`, strict shards and a ring database.
+// Follows docs/operations/resizing.md on machines with `--members`, strict shards and a ring database.
 import { cpSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { type RunningNode, runRinglet } from "../helpers/harness.ts";
@@ -6,7 +6,7 @@ import { clientOf, expectKeys, untilReady, writeKeys } from "./machine.ts";
 import { network, racksOf } from "./network.ts";
 import { databasesOf, untilRedundant } from "./runbook.ts";
 
-const PAGE = readFileSync(new URL("../../../docs/operations/moving.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../docs/operations/resizing.md", import.meta.url), "utf8");
 const STRICT = ["--strict", "0"];
 const MEMBERS = 2;
 

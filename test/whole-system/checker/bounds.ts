@@ -1,4 +1,4 @@
-// Checks the memory of the members against "Size of a process" in docs/operations/memory.md.
+// Checks the memory of the members against "Size of a process" in docs/operations/sizing.md.
 import type { History } from "../history.ts";
 import type { Violation } from "./violation.ts";
 
