@@ -125,7 +125,7 @@ describe("HIGHLIGHT", () => {
 
   it("is displayed safely by the function in the docs", async () => {
     const page = readFileSync(
-      new URL("../../../../docs/features/search-text.md", import.meta.url),
+      new URL("../../../../docs/features/search.md", import.meta.url),
       "utf8",
     );
     const toHtml = new Function(`${/^function toHtml.*?^}/ms.exec(page)![0]}; return toHtml`)();
