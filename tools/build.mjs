@@ -363,6 +363,7 @@ function contentHash({ inputs, outputs }) {
   return hash.digest("hex");
 }
 
+/** Lists the files at a path. Markdown pages are left out, so that editing one causes no build. */
 function filesUnder(path) {
   const whole = join(root, path);
   if (!existsSync(whole)) return [];
@@ -376,7 +377,7 @@ function filesUnder(path) {
   for (const entry of names.sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const inside = relative(root, join(whole, entry.name)).split(sep).join("/");
     if (entry.isDirectory()) files.push(...filesUnder(inside));
-    else files.push(inside);
+    else if (!entry.name.endsWith(".md")) files.push(inside);
   }
   return files;
 }

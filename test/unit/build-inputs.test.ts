@@ -1,6 +1,6 @@
 // Tests which parts the setup rebuilds when a source file of the WebAssembly modules changes.
 import { execFileSync } from "node:child_process";
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 
@@ -25,6 +25,21 @@ it("every AssemblyScript source is a build input of at least one module", () => 
   expect(sources.length).toBeGreaterThan(100);
   const read = new Set(modules.flatMap(({ inputs }) => inputs));
   expect(sources.filter((file) => !read.has(file))).toEqual([]);
+});
+
+it("a Markdown page beside the sources causes no build", async () => {
+  const folder = "build/test-of-pages";
+  const part = { name: "test-of-pages", inputs: [folder], outputs: [], make() {} };
+  mkdirSync(root + folder, { recursive: true });
+  onTestFinished(() => {
+    rmSync(root + folder, { recursive: true });
+    rmSync(`${root}build/stamps/${part.name}`);
+  });
+  await build(part);
+  writeFileSync(`${root}${folder}/README.md`, "# A page\n");
+  expect(isFresh(part)).toBe(true);
+  writeFileSync(`${root}${folder}/source.ts`, "export {};\n");
+  expect(isFresh(part)).toBe(false);
 });
 
 it("the kernel's commands are build inputs of the kernel, but not of the codec", () => {
