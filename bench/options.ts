@@ -200,7 +200,7 @@ export const USAGE = `npm run bench -- [flags]
   --clients <names>       measures only these clients in client-failover and one-url: ${CLIENTS.join(", ")}
   --client-modes <names>  measures only these modes of the clients: ${CLIENT_MODES.join(", ")}
   --settings <name>       the settings of the clients: default or recommended (default: recommended, except with a single server)
-  --publish               updates the tables of README.md, docs/reference/performance.md and docs/internals/benchmarks.md
+  --publish               updates the tables of README.md, docs/reference/performance.md and bench/README.md
 The results are written to build/RESULTS.md.
 `;
 

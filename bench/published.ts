@@ -6,7 +6,7 @@ import { availableParallelism, cpus } from "node:os";
 import type { BenchTable } from "./table.ts";
 
 const DOCS = new URL("../../docs/", import.meta.url);
-const PAGES = ["reference/performance.md", "internals/benchmarks.md"];
+const PAGES = ["reference/performance.md", "../bench/README.md"];
 /** Matches the columns that appear only in build/RESULTS.md. */
 const UNPUBLISHED_COLUMN = /^goal$| busy$| behind /;
 

@@ -215,8 +215,8 @@ describe("the package", () => {
   it("contains only the compiled code, the documentation and the examples", () => {
     const others = installed.files.filter((file) => !/^(dist|docs|examples)\//.test(file));
     expect(others.sort()).toEqual([
-      ...[".ci/ringlet.mjs", ".github/SECURITY.md", "ARCHITECTURE.md", "CHANGELOG.md"],
-      ...["CONTRIBUTING.md", "LICENSE", "README.md", "bin/bun.js", "bin/ringlet.mjs"],
+      ...[".ci/ringlet.mjs", ".github/SECURITY.md", "CHANGELOG.md"],
+      ...["LICENSE", "README.md", "bin/bun.js", "bin/ringlet.mjs"],
       ...["deploy/grafana-dashboard.json", "deploy/haproxy.cfg", "deploy/kubernetes.yaml"],
       ...["deploy/prometheus-alerts.yaml", "package.json"],
     ]);

@@ -26,7 +26,7 @@ import { allCommands, commandGroups } from "../../tools/docs/command-tables.ts";
 import { generatedParts, withGeneratedParts } from "../../tools/docs/generated.ts";
 import { anchorsOf, linksOf } from "../../tools/docs/links.ts";
 import { allMetrics } from "../../tools/docs/metric-definitions.ts";
-import { pageNames, pathOf } from "../../tools/docs/pages.ts";
+import { isForDevelopers, pageNames, pathOf, pathsUnder } from "../../tools/docs/pages.ts";
 import { settingTables } from "../../tools/docs/setting-tables.ts";
 
 /** Flags of other programs that pages name: deno, npm, Node.js. */
@@ -55,8 +55,9 @@ const METRICS = allMetrics.flatMap(({ family, name }) => [family, name]);
 
 const read = (name: string) => readFileSync(pathOf(name), "utf8");
 const names = pageNames();
-/** The pages for users: the README, and the manual in all its folders except the internals. */
-const guides = names.filter((name) => /^(README\.md$|docs\/(?!internals\/))/.test(name));
+/** The pages for users: the README and the manual. */
+const guides = names.filter((name) => /^(README\.md$|docs\/)/.test(name));
+const developerPages = names.filter(isForDevelopers);
 
 describe.each(names)("%s", (name) => {
   it("has up-to-date generated tables and examples (if not: npm run docs)", () => {
@@ -130,27 +131,41 @@ it("other-engines.md names only source and test files that exist", () => {
 });
 
 it("the pages for developers name only source files and folders that exist", () => {
-  const pathsIn = (folder: string, isDeep: boolean): string[] =>
-    readdirSync(pathOf(folder), { withFileTypes: true }).flatMap((entry) => {
-      const path = `${folder}/${entry.name}`;
-      const enters = isDeep && entry.isDirectory() && entry.name !== "node_modules";
-      return [`/${path}/`, ...(enters ? pathsIn(path, true) : [])];
-    });
   const existing = [
-    ...["src", "assembly", "test", "bench", "tools/docs"].flatMap((name) => pathsIn(name, true)),
-    ...[".", "bin", "examples", "tools", "tools/api"].flatMap((name) => pathsIn(name, false)),
-  ].join("\n");
-  const pages = names.filter((name) => /^(ARCHITECTURE|CONTRIBUTING|docs\/internals)/.test(name));
+    ...["src", "assembly", "test", "bench", "tools"].flatMap((folder) => pathsUnder(folder)),
+    ...readdirSync(pathOf(".")),
+    ...readdirSync(pathOf("bin")).map((name) => `bin/${name}`),
+  ]
+    .map((path) => `/${path}/`)
+    .join("\n");
   // A page may give only the end of a path. The folders that the build creates are left out.
-  const named = [...pages, "tools/README.md"].flatMap((page) =>
-    [
-      ...read(page).matchAll(
-        /`(?!build\/|dist\/|assembly\/generated)([\w./-]+(?:\.ts|\.mjs|\/))`/g,
-      ),
-    ].map(([, path]) => ({ page, path: path!.replace(/\/$/, "") })),
-  );
+  const named = developerPages
+    .filter((page) => /^(ARCHITECTURE|CONTRIBUTING|(?!test\/fixtures).*README)\.md$/.test(page))
+    .flatMap((page) =>
+      [
+        ...read(page).matchAll(
+          /`(?!build\/|dist\/|assembly\/generated)([\w./-]+(?:\.ts|\.mjs|\/))`/g,
+        ),
+      ].map(([, path]) => ({ page, path: path!.replace(/\/$/, "") })),
+    );
   expect(named.length).toBeGreaterThan(300);
   expect(named.filter(({ path }) => !existing.includes(`/${path}/`))).toEqual([]);
+});
+
+it("ARCHITECTURE.md lists every page beside the code", () => {
+  const listed = linksOf(read("ARCHITECTURE.md")).map(({ path }) => path);
+  const pages = developerPages.filter((name) => /^(?!test\/fixtures).*\/README\.md$/.test(name));
+  expect(pages).toContain("src/raft/README.md");
+  expect(pages.filter((name) => !listed.includes(name))).toEqual([]);
+});
+
+it("the pages of the package link to no page for developers, which the package lacks", () => {
+  const absent = developerPages.map((name) => pathOf(name).href);
+  const links = names
+    .filter((page) => !isForDevelopers(page))
+    .flatMap((page) => linksOf(read(page)).map(({ path }) => ({ page, path })));
+  const found = links.filter(({ page, path }) => absent.includes(new URL(path, pathOf(page)).href));
+  expect(found).toEqual([]);
 });
 
 it("http-endpoints.md mentions every HTTP endpoint", async () => {

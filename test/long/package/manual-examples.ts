@@ -1,9 +1,6 @@
 // Turns the TypeScript examples of the manual into the files of one project.
 import { readFileSync } from "node:fs";
-import { pageNames, pathOf } from "../../../tools/docs/pages.ts";
-
-/** The examples on these pages are excerpts from Ringlet's own sources. */
-const FOR_CONTRIBUTORS = /^(CONTRIBUTING\.md|docs\/internals\/|test\/)/;
+import { isForDevelopers, pageNames, pathOf } from "../../../tools/docs/pages.ts";
 
 /** Declares the names that an example takes from the text around it. */
 const CONTEXT = `
@@ -36,7 +33,7 @@ const FRAGMENTS: readonly (readonly [RegExp, (text: string) => string])[] = [
 /** Returns the text of each file by its path. The folder of an example is named after its page. */
 export function manualExamples(): Record<string, string> {
   const files = pageNames()
-    .filter((page) => !FOR_CONTRIBUTORS.test(page))
+    .filter((page) => !isForDevelopers(page))
     .flatMap((page) => {
       const blocks = readFileSync(pathOf(page), "utf8").matchAll(
         /^( *)```(?:ts|typescript)\r?\n([\s\S]*?)^\1```/gm,

@@ -49,11 +49,7 @@ it("publishing fills the README's table, and keeps the figures that were not mea
   const root = pathToFileURL(`${testDirectory()}/`);
   const docs = new URL("docs/", root);
   const readme = () => readFileSync(new URL("README.md", root), "utf8");
-  for (const path of [
-    "README.md",
-    "docs/reference/performance.md",
-    "docs/internals/benchmarks.md",
-  ]) {
+  for (const path of ["README.md", "docs/reference/performance.md", "bench/README.md"]) {
     cpSync(new URL(`../../../${path}`, import.meta.url), new URL(path, root));
   }
   const before = readme();
@@ -95,10 +91,10 @@ it("the scaling report compares rings with the baseline and with each other", ()
 });
 
 it("publishing replaces a section on the page that has its markers, and omits the goals", () => {
-  const docs = pathToFileURL(`${testDirectory()}/`);
-  const page = new URL("internals/benchmarks.md", docs);
-  mkdirSync(new URL("internals", docs));
-  mkdirSync(new URL("reference", docs));
+  const docs = pathToFileURL(`${testDirectory()}/docs/`);
+  const page = new URL("../bench/README.md", docs);
+  mkdirSync(new URL("../bench", docs));
+  mkdirSync(new URL("reference", docs), { recursive: true });
   writeFileSync(new URL("reference/performance.md", docs), "# Performance\n");
   writeFileSync(
     page,
