@@ -1,6 +1,6 @@
 # Adds port 8180 for HTTP and WebSocket clients, which need the same password as Redis clients:
 #   docker compose --file deploy/compose.yaml --file deploy/compose.web.yaml up --build --wait
-# See docs/cluster/one-url.md#http-and-websockets.
+# See docs/cluster/clients.md#http-and-websockets.
 
 x-web-member: &web-member
   environment:

@@ -3,7 +3,7 @@
 # See docs/operations/deployment.md#kubernetes. deploy/helm/ringlet is a Helm chart.
 #
 # For HTTP and WebSocket clients at ringlet-balancer:8180, uncomment the lines that are marked "web".
-# See docs/cluster/one-url.md#http-and-websockets.
+# See docs/cluster/clients.md#http-and-websockets.
 #
 # A new cluster is strict: linearizable, and replicated with Raft. An existing cluster keeps its mode.
 

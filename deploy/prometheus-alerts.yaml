@@ -1,5 +1,5 @@
 # Prometheus alert rules for Ringlet. List this file under rule_files in prometheus.yml.
-# RingletNodeDown assumes that the scrape job is named "ringlet". See docs/operations/slow-commands.md.
+# RingletNodeDown assumes that the scrape job is named "ringlet". See docs/operations/monitoring.md#finding-slow-commands.
 #
 # The timer of `for` restarts whenever the labels of a result change. A rule whose condition can move
 # from one series to another therefore removes the labels in which they differ.

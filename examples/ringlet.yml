@@ -107,7 +107,7 @@ ringlet: # the pool name, which can be any word
   # The dialect and the time limit (ms) of search queries that do not set their own.
   # search_default_dialect: 1
   # search_timeout: 10000
-  # The command logs and the latency statistics: see docs/operations/slow-commands.md.
+  # The command logs and the latency statistics: see docs/operations/monitoring.md#finding-slow-commands.
   # slowlog_log_slower_than: 10000 # in microseconds
   # slowlog_max_len: 128
   # commandlog_request_larger_than: 1048576

@@ -1,5 +1,5 @@
 // Patches the compiled Lua 5.1.5 of the package wasmoon-lua5.1: it adds the fixes that Redis has made
-// to its Lua, and counts the work of Lua's C code. See docs/internals/scripts.md.
+// to its Lua, and counts the work of Lua's C code. See src/scripts/README.md.
 //
 //   node tools/lua-patches.mjs <original module> <patched module>
 import { createHash } from "node:crypto";

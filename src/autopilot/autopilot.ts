@@ -1,7 +1,7 @@
 /**
  * The life cycle of an application instance in a cluster that manages its own members. The instance
  * finds or creates the cluster, waits as a standby, runs a member when it is promoted, and hands its
- * data over when it stops. See docs/internals/autopilot.md.
+ * data over when it stops. See src/autopilot/README.md.
  */
 import { messageOf, RingletError } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";

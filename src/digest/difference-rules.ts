@@ -1,6 +1,6 @@
 // Decides whether a key that differs between an original and its copy is damaged. Imports, copies
 // between members, the cut-over and `ringlet compare` only collect the evidence, each in its own way.
-// See docs/internals/key-digests.md.
+// See src/digest/README.md.
 
 /** The times at which a key changes without a write, in ms since the epoch, or 0 for never. */
 export interface Lifetime {

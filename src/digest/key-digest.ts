@@ -1,5 +1,5 @@
 // The logical digest of a key, and its form in the reply of MDIGEST. The definition is in
-// docs/internals/key-digests.md.
+// src/digest/README.md.
 
 import { DIGEST_AT } from "../base/layouts/digests.ts";
 import { storedExpiry } from "../store/far-expiry.ts";

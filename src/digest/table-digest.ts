@@ -2,7 +2,7 @@
 //
 // Each database is divided into ranges of key hashes, with a sum for each. A write makes the sum of its
 // range stale. When no sum is stale, they add up to the digest of the table at that moment. See
-// docs/internals/key-digests.md.
+// src/digest/README.md.
 
 import { FRAME_AT } from "../base/layouts/frames.ts";
 import { u32At } from "../base/little-endian.ts";

@@ -1,6 +1,6 @@
 /**
  * Synchronizes a page with the server over one authenticated connection: receives changed keys, and
- * sends the pending writes. docs/internals/offline.md describes the protocol.
+ * sends the pending writes. src/offline/README.md describes the protocol.
  */
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";

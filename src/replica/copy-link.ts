@@ -1,6 +1,6 @@
 /**
  * One feed of the server, from RINGLET COPY until it ends. It brings the copy up to date, applies
- * each commit in one step, and sends the barriers. docs/internals/replica.md has the protocol.
+ * each commit in one step, and sends the barriers. src/replica/README.md has the protocol.
  */
 import { RingletError } from "../base/errors.ts";
 import type { CommandArgument, NodeConnection } from "../client/pipelined-client.ts";

@@ -79,7 +79,10 @@ export class SearchEngine implements SearchRunner {
     // An older entry of the Raft log has the result that it had when release 0.2.0 applied it.
     // Scripts can store this text, so it keeps the path that the page has in that release.
     if (command.logVersion! > this.#store.logVersion) {
-      throw unsupported(command.name.toUpperCase(), "docs/search.md lists the supported features");
+      throw unsupported(
+        command.name.toUpperCase(),
+        "docs/reference/search.md lists the supported features",
+      );
     }
     const words = listOf(args.length, (index) => args.text(index));
     const source = this.sourceOf(call);

@@ -1,6 +1,6 @@
 /**
  * Divides the memory limit of a container between the processes, a margin and the data. The sizes follow
- * from the limit alone, so a cache evicts towards a fixed size. See docs/operations/memory.md.
+ * from the limit alone, so a cache evicts towards a fixed size. See docs/operations/sizing.md.
  */
 
 const MIB = 1024 * 1024;

@@ -1,6 +1,6 @@
 // The randomized test of the whole system. tools/whole-system.mjs runs this file as the first process
 // of new PID, mount and network namespaces, so that nothing outlives it.
-// docs/internals/whole-system-test.md describes the test.
+// test/whole-system/README.md describes the test.
 import { findPlantedBugs } from "./controls.ts";
 import { Network } from "./network.ts";
 import { EXIT, readOptions } from "./options.ts";

@@ -30,7 +30,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     [
       "CONTAINER_TOO_SMALL",
-      "The processes of `--members` do not fit into [the container](../operations/memory.md#in-a-container). Raise its limit.",
+      "The processes of `--members` do not fit into [the container](../operations/sizing.md#in-a-container). Raise its limit.",
     ],
     ["DATA_MEMBERS", "The directory needs `--members`."],
     ["DATA_CORRUPT", "A file is [damaged or missing](failures.md#damaged-and-missing-files)."],
@@ -39,11 +39,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ["DATA_HASH", "Another hash function placed the keys. Set the one that the message names."],
     [
       "DATA_OLD DATA_REPLACED",
-      "The member has [an old data directory](../operations/old-directories.md).",
-    ],
-    [
-      "LMDB_MISSING",
-      "The data directory of a member, or of 0.7.0 or earlier, needs the native package `lmdb`. [Install it](../library/bundlers.md#persistence-in-a-bundle).",
+      "The member has [an old data directory](../operations/recovery.md#a-member-on-an-old-data-directory).",
     ],
     [
       "TLS_FILE_MISSING TLS_FILE_UNREADABLE TLS_BAD_CERT TLS_BAD_KEY TLS_BAD_CA TLS_KEY_MISMATCH",
@@ -177,7 +173,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     [
       "DUPLICATE_MEMBER",
-      "The data directory is a [copy of a running member](../operations/moving.md#a-copy-is-not-a-new-member).",
+      "The data directory is a [copy of a running member](../operations/resizing.md#a-copy-is-not-a-new-member).",
     ],
     ["CANNOT_JOIN", "The cluster refuses the new member, or cannot reach it."],
     [
@@ -332,13 +328,13 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ["BUCKET_NOT_EMPTY", "The target of a restore already holds data. Use a new prefix."],
     [
       "BUCKET_TIME",
-      "The bucket is empty, or the time lies in a gap, before the retention or in the future, or the restore [could lack earlier writes](../operations/bucket-restore.md#restoring-to-a-time). Choose a time that the message names.",
+      "The bucket is empty, or the time lies in a gap, before the retention or in the future, or the restore [could lack earlier writes](../operations/bucket-backup.md#restoring-to-a-time). Choose a time that the message names.",
     ],
     ["BUCKET_GAP", "The latest data lies in a gap. Wait for a snapshot, or give `--at`."],
     ["BUCKET_PARTIAL", "A restore would be incomplete. Add `--allow-partial`."],
     [
       "BUCKET_UNSAVED",
-      "`close()` could not upload the last writes to a home, or could not [repair](../operations/bucket-repair.md) it. `ringlet serve` exits with 1. Check the store. Unless objects were deleted or changed, the next start has the earlier writes.",
+      "`close()` could not upload the last writes to a home, or could not [repair](../operations/bucket-backup.md#deleted-and-damaged-objects) it. `ringlet serve` exits with 1. Check the store. Unless objects were deleted or changed, the next start has the earlier writes.",
     ],
     [
       "BUCKET_NO_GROUPS",
@@ -600,7 +596,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ["SETTING_NO_EFFECT CONF_FILE_WARNING", "A setting, or a line of `confFile`, has no effect."],
     [
       "CONTAINER_MEMORY",
-      "The container has [too little memory](../operations/memory.md#size-of-a-process).",
+      "The container has [too little memory](../operations/sizing.md#size-of-a-process).",
     ],
     [
       "RINGLET_NOT_READY RINGLET_FAILED",

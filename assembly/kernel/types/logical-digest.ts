@@ -1,5 +1,5 @@
 // The logical digests of strings, hashes, sets, sorted sets and lists. The host digests the other
-// types, and HyperLogLogs. See docs/internals/key-digests.md.
+// types, and HyperLogLogs. See src/digest/README.md.
 
 import { DIGEST_AT, DIGEST_WORK } from "../../generated/digests";
 import {

@@ -1,5 +1,5 @@
 // The auxiliary fields in which an RDB file has the digests of its keys. Servers skip them. The
-// format is described in docs/internals/key-digests.md.
+// format is described in src/backup/README.md.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";

@@ -1,4 +1,4 @@
-// The logical digest of a key, which docs/internals/key-digests.md defines. Digests are stored in
+// The logical digest of a key, which src/digest/README.md defines. Digests are stored in
 // backups, so none of these numbers may change.
 
 /** The kinds of the elements whose hashes add up to a digest. */

@@ -1,4 +1,4 @@
-// The elements of a Bloom filter. docs/internals/bloom.md explains how they are used and merged.
+// The elements of a Bloom filter. src/commands/bloom/README.md explains how they are used and merged.
 
 export const FILTER = {
   /** The kind of the module type with the number 2. */

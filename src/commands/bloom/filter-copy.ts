@@ -1,5 +1,5 @@
 // Copies a large Bloom filter in steps, while clients add items to it. The copy is also persisted and
-// replicated in steps. See docs/internals/bloom.md.
+// replicated in steps. See src/commands/bloom/README.md.
 
 import { REMOVAL_MODE } from "../../base/layouts/collections.ts";
 import { FILTER } from "../../base/layouts/filters.ts";

@@ -1,7 +1,7 @@
 /**
  * Decides whom a member dials if it starts from its data directory at another address. The
  * directory may have been moved or copied, and only the configured addresses say which cluster the
- * operator means. See docs/internals/members.md.
+ * operator means. See src/gossip/README.md.
  */
 import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";

@@ -1,6 +1,6 @@
 /**
  * Search on a ring member. Every member holds the index definitions and answers surveys. A member
- * with a search engine also indexes its keys, and runs queries. See docs/internals/ring-search.md.
+ * with a search engine also indexes its keys, and runs queries. See src/ring/search/README.md.
  */
 import { fromLatin1 } from "../../base/latin1.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";

@@ -29,7 +29,7 @@ export interface Deployment {
 
 /**
  * Returns the memory that the processes need if each kind of database is full with `dataBytes`. This is
- * the formula of docs/operations/memory.md.
+ * the formula of docs/operations/sizing.md.
  */
 export function memoryBudget(
   dataBytes: number,

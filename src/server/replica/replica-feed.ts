@@ -1,4 +1,4 @@
-/** Sends the messages of a prefix feed to a replica. docs/internals/replica.md has the protocol. */
+/** Sends the messages of a prefix feed to a replica. src/replica/README.md has the protocol. */
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { CommandRow, CommandTable } from "../../engine/command-table.ts";
 import type { DisabledCommands } from "../../engine/permissions/disabled-commands.ts";

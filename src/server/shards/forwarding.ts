@@ -1,6 +1,6 @@
 /**
  * Lets clients that do not know Redis Cluster use all strict shards through any member. This module
- * connects the parts, and is loaded only if the cluster has shards. See docs/internals/shards.md.
+ * connects the parts, and is loaded only if the cluster has shards. See src/strict/shards/README.md.
  */
 
 import { RingletError } from "../../base/errors.ts";

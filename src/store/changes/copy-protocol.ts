@@ -1,5 +1,5 @@
 /**
- * The constants of the protocol between replicas and the server. docs/internals/replica.md describes
+ * The constants of the protocol between replicas and the server. src/replica/README.md describes
  * the protocol. Its limits and error codes are those of sync-protocol.ts.
  */
 

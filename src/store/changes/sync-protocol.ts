@@ -1,5 +1,5 @@
 /**
- * The constants of the protocol between offline pages and the server. docs/internals/offline.md
+ * The constants of the protocol between offline pages and the server. src/offline/README.md
  * describes the protocol.
  */
 

@@ -1,5 +1,5 @@
 // Logs the slices of a long write before the first one takes effect, so that a restart finds
-// all of the change or none of it. See docs/internals/persistence.md.
+// all of the change or none of it. See src/store/disk/README.md.
 //
 // Each log record is encoded like a WRITE frame. The stamp and node fields hold the ID of the write,
 // and the key holds the record's type (RECORD). The aux field is AUX.part, so that ring members of

@@ -1,4 +1,4 @@
-// The registry of data types. See "Adding a type" in docs/internals/types.md.
+// The registry of data types. See "Adding a type" in src/store/types/README.md.
 
 import { FILTER_TYPE } from "../bloom/type.ts";
 import { JSON_TYPE } from "../json/type.ts";

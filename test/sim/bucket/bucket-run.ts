@@ -1,6 +1,6 @@
 /**
  * Runs the bucket protocol in virtual time. The seed's number chooses between an asynchronous home,
- * a synchronous home and a backup. See docs/internals/bucket.md.
+ * a synchronous home and a backup. See src/bucket/README.md.
  */
 import type { Problem } from "../../../src/sim/checkers/problem.ts";
 import type { Sometimes } from "../../../src/sim/sometimes.ts";

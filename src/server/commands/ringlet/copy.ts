@@ -1,4 +1,4 @@
-// RINGLET COPY, COPY-ACK and COPY-NOW: the commands of replicas. docs/internals/replica.md describes
+// RINGLET COPY, COPY-ACK and COPY-NOW: the commands of replicas. src/replica/README.md describes
 // the protocol.
 
 import { fromLatin1 } from "../../../base/latin1.ts";

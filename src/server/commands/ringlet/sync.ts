@@ -1,4 +1,4 @@
-// RINGLET SYNC, SYNC-ACK and SYNC-WRITE: the commands of offline pages. docs/internals/offline.md
+// RINGLET SYNC, SYNC-ACK and SYNC-WRITE: the commands of offline pages. src/offline/README.md
 // describes the protocol.
 
 import { latin1 } from "../../../base/latin1.ts";

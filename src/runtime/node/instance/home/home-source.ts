@@ -1,7 +1,7 @@
 /**
  * Provides the data of an instance whose home is a bucket. The bucket's writer is the only owner, and
  * runs a standalone node. All other instances are standbys, which forward their clients to it. See
- * docs/internals/bucket.md.
+ * src/bucket/README.md.
  */
 
 import { createHash } from "node:crypto";
