@@ -3,6 +3,7 @@
 // The members use the built package, and tests reach them through sockets.
 import { onTestFailed, onTestFinished } from "vitest";
 import { atLevel } from "../../../src/base/logger.ts";
+import { asOptions } from "../../../src/base/settings/setting-options.ts";
 import { readInvocation } from "../../../src/cli/arguments/options.ts";
 import { completed, drain } from "../../../src/cli/serve/serve.ts";
 import {
@@ -142,7 +143,7 @@ export async function serveInProcess({ flags = [], env = {}, keep }: NodeOptions
   const { built } = await import("../bucket/nodes.ts");
   const node = await built.createNode(
     orInMemory({
-      ...options.settings,
+      ...asOptions(options.settings),
       ...options.listeners,
       memcachedListen: options.memcached,
       webListen: options.web,
