@@ -128,21 +128,17 @@ function installIdentity() {
 
 /**
  * Compares package-lock.json with npm's record of the contents of node_modules. Optional packages
- * may be missing, since most are for other platforms, unless package.json lists them directly.
+ * may be missing, since most are for other platforms.
  */
 function matchesRecord() {
   const record = join(modules, ".package-lock.json");
   if (!existsSync(record)) return false;
   const wanted = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")).packages;
   const present = JSON.parse(readFileSync(record, "utf8")).packages;
-  const own = Object.keys(wanted[""].optionalDependencies ?? {}).map(
-    (name) => `node_modules/${name}`,
-  );
   for (const [path, entry] of Object.entries(wanted)) {
     if (path === "") continue;
     const found = present[path];
-    const mayMiss = entry.optional && !own.includes(path);
-    if (found === undefined ? !mayMiss : found.integrity !== entry.integrity) return false;
+    if (found === undefined ? !entry.optional : found.integrity !== entry.integrity) return false;
   }
   return Object.keys(present).every((path) => path in wanted);
 }

@@ -60,12 +60,11 @@ it("setup refuses to install if node_modules is a symbolic link, and explains th
 });
 
 it.each([
-  ["installs a missing optional dependency of the project itself", { added: "1.0.0" }, true],
-  ["ignores missing optional dependencies of other packages", {}, false],
-])("set-up %s", (_, optionalDependencies, installs) => {
-  const added = { version: "1.0.0", integrity: "sha512-added", optional: true };
-  const root = { ...PACKAGE, optionalDependencies };
-  const { checkout, elsewhere } = linkedCheckout(root, { "node_modules/added": added });
+  ["installs a missing package", false, true],
+  ["ignores a missing optional package", true, false],
+])("set-up %s", (_, optional, installs) => {
+  const added = { version: "1.0.0", integrity: "sha512-added", optional };
+  const { checkout, elsewhere } = linkedCheckout(PACKAGE, { "node_modules/added": added });
   writeFileSync(join(elsewhere, ".package-lock.json"), JSON.stringify({ packages: {} }));
   // It would install through the link, which it refuses.
   expect(setUp(checkout).stderr.includes("is a symbolic link")).toBe(installs);
