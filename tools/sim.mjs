@@ -47,8 +47,8 @@ const PROGRESS_MS = 30_000;
 const SITUATION_RUNS = [
   ...["5", "25", "38", "46", "52", "53", "55", "939"].map(plainRun),
   ...["29.1", "30.3", "35.2"].map(shortRun),
-  // From ring format 4 on, the kernel neither stamps a quorum write again nor retries a safe read.
-  ...["5", "34", "46"].map(olderFormatRun),
+  // Only in ring format 1 does the kernel stamp a quorum write again, or retry a safe read.
+  ...["5", "34", "46"].map(postponedRun),
   // Generated plans have a much higher bound on unanswered requests, and rarely reach it.
   savedRun(fileURLToPath(new URL("../test/sim/plans/link-at-its-bound.json", import.meta.url))),
 ];
@@ -73,7 +73,7 @@ const HELP = `npm run sim -- [options]
   --command NAME    like --pairs, but only with this command; can be repeated
   --across          like --pairs, but with the two clients in different datacenters
   --linearizable    check the histories of a healthy ring. The seed selects 3 or 6 members and the level
-  --ring-format N   hold the ring at an older format. With 3, --pairs and --linearizable must fail
+  --postpone        keep the ring in format 1, which has only strings and hashes
   --trace FILE      write every event of the runs to FILE
   --shrink N        the maximum number of runs for shrinking a failure (default 60; 0 disables it)
   --keep-going      continue with the remaining seeds after a failure
@@ -101,7 +101,7 @@ const { values } = parseArgs({
     pairs: { type: "boolean", default: false },
     command: { type: "string", multiple: true },
     linearizable: { type: "boolean", default: false },
-    "ring-format": { type: "string" },
+    postpone: { type: "boolean", default: false },
     trace: { type: "string" },
     shrink: { type: "string", default: "60" },
     "keep-going": { type: "boolean", default: false },
@@ -127,7 +127,6 @@ const expected = values.types ? TYPED_SITUATIONS : EXPECTED_SITUATIONS;
 const isRacing =
   values.pairs || values.across || values.linearizable || values.command !== undefined;
 const isDegraded = values.degraded || values.scenario !== undefined;
-const ringFormat = values["ring-format"] && Number(values["ring-format"]);
 const kernels = [];
 const platform = {
   takeKernel: () => kernels.pop() ?? loadKernel(),
@@ -203,7 +202,7 @@ function* starts() {
   for (let i = 0; i < count; i++) {
     const seed = i === 0 ? values.seed : String(Number(values.seed) + i);
     yield plainRun(seed);
-    if (count === 1 || isFocused || isRacing || isDegraded || ringFormat) continue;
+    if (count === 1 || isFocused || isRacing || isDegraded || values.postpone) continue;
     if (i % CHANGES_EVERY === 0) {
       yield { seed, focus: { changes: true }, again: `--seed ${seed} --runs 1 --changes` };
     }
@@ -215,8 +214,12 @@ function plainRun(seed) {
   return { seed, again: `--seed ${seed} --runs 1` };
 }
 
-function olderFormatRun(seed) {
-  return { seed, focus: { ringFormat: 3 }, again: `--seed ${seed} --runs 1 --ring-format 3` };
+function postponedRun(seed) {
+  return { seed, focus: postponed(), again: `--seed ${seed} --runs 1 --postpone` };
+}
+
+function postponed(focus) {
+  return { ...focus, settings: { ...focus?.settings, formatUpgrade: "postpone" } };
 }
 
 function shortRun(seed) {
@@ -237,7 +240,7 @@ async function run({ seed, plan: saved, focus }, faults) {
   if (values.types || values.role) options.focus = { roles: values.role ?? [] };
   if (isDegraded) options.focus = { scenarios: values.scenario ?? [] };
   if (values.changes) options.focus = { ...options.focus, changes: true };
-  if (ringFormat) options.focus = { ...(options.focus ?? options.sabotage?.focus), ringFormat };
+  if (values.postpone) options.focus = postponed(options.focus ?? options.sabotage?.focus);
   if (values.duration !== undefined) options.durationMs = Number(values.duration);
   const trace =
     values.trace !== undefined && faults === undefined
@@ -260,7 +263,7 @@ async function run({ seed, plan: saved, focus }, faults) {
 /** Runs races on a healthy ring. Consecutive seeds go through the ring sizes and the levels. */
 function race({ seed, record }) {
   const number = Number.parseInt(seed, 10) || 0;
-  const options = { seed, record, platform, settle, ringFormat, members: number % 2 ? 3 : 6 };
+  const options = { seed, record, platform, settle, members: number % 2 ? 3 : 6 };
   if (!values.linearizable) {
     const only = values.command?.map((name) => name.toUpperCase());
     return runPairs({ ...options, loadTypes, only, datacenters: values.across ? 2 : 1 });
@@ -305,13 +308,12 @@ async function tell(start, report) {
 
 /** Prints the command that repeats a run. */
 function printCommand(start) {
-  const options = ["sabotage", "focus", "duration", "ring-format"].filter(
-    (name) => values[name] !== undefined,
-  );
+  const options = ["sabotage", "focus", "duration"].filter((name) => values[name] !== undefined);
   const others = options.map((name) => ` --${name} ${JSON.stringify(values[name])}`).join("");
   const flags = ["changes", "short", "types", "degraded", "pairs", "across", "linearizable"]
     .filter((name) => values[name])
     .map((name) => ` --${name}`);
+  if (values.postpone) flags.push(" --postpone");
   flags.push(...(values.role ?? []).map((role) => ` --role ${role}`));
   flags.push(...(values.scenario ?? []).map((name) => ` --scenario ${name}`));
   flags.push(...(values.command ?? []).map((name) => ` --command ${JSON.stringify(name)}`));

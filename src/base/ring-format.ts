@@ -1,7 +1,10 @@
 /**
- * Versions of the format in which ring members replicate and store their data. A cluster uses one
- * format, and switches to a newer one when every member supports it. A change that a member of the
- * previous release would reject or misread belongs to a new format.
+ * Versions of the format in which ring members replicate and store their data. A change that a member
+ * of the previous release would reject or misread belongs to a new format.
+ *
+ * A ring runs either in the initial format, which Dynomite nodes and backends need, or in the latest
+ * one. The formats between them only name features. A member that finds one of them in its data
+ * directory, or at a peer, switches to the latest format at once.
  */
 export const RING_FORMAT = {
   /** Strings, and hashes without field expiry. */
@@ -42,13 +45,5 @@ export const LATEST_RING_FORMAT: number = RING_FORMAT.keyDigests;
 
 /** Describes what a ring offers in a format, for operators. */
 export function featuresOf(format: number): string {
-  if (format === RING_FORMAT.initial) return "strings and hashes only";
-  if (format === RING_FORMAT.allTypes) return "the core data types, without JSON and search";
-  if (format === RING_FORMAT.jsonAndSearch)
-    return "the core data types, JSON and search, without ordered quorum writes";
-  if (format < RING_FORMAT.bloomFilters)
-    return "the core data types, JSON and search, without Bloom filters";
-  return format < RING_FORMAT.keyDigests
-    ? "all data types and search, without verified backups"
-    : "all data types and search";
+  return format === RING_FORMAT.initial ? "strings and hashes only" : "all data types and search";
 }

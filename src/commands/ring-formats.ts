@@ -42,6 +42,6 @@ export function requireRingFormat(
   const reason = store.ringFormat >= format ? undefined : store.switchRingFormat?.();
   if (store.ringFormat >= format) return;
   throw new RingRefusal(
-    `ERR a ring has no ${features} until it has switched to ring format ${format}; nothing was changed${reason === undefined ? "" : `. ${reason}`}`,
+    `ERR a ring has no ${features} until it has switched to ring format ${LATEST_RING_FORMAT}; nothing was changed${reason === undefined ? "" : `. ${reason}`}`,
   );
 }

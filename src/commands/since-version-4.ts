@@ -1,5 +1,5 @@
 // Gates the commands and options from Redis 8 and Valkey 9 that members of earlier releases lack.
-// They need log version 4 in strict databases, and format 3 in a ring.
+// They need log version 4 in strict databases, and the latest format in a ring.
 
 import { LOG_VERSION } from "../base/log-version.ts";
 import { syntaxError } from "../store/command.ts";

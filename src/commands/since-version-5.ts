@@ -1,10 +1,9 @@
-// Gates the options from Redis 8 that members of release 0.2 lack. They need log version 5 in strict
-// databases, and format 4 in a ring.
+// Gates the options from Redis 8 that need log version 5 in strict databases. In ring format 1, their
+// commands are refused anyway.
 
 import { LOG_VERSION } from "../base/log-version.ts";
 import { type CommandError, syntaxError } from "../store/command.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import { requireRingFormat } from "./ring-formats.ts";
 
 /**
  * Throws CommandError if the cluster cannot use an option yet. `earlierError` is the error that
@@ -12,9 +11,7 @@ import { requireRingFormat } from "./ring-formats.ts";
  */
 export function requireVersion5(
   store: EmbeddedStore,
-  option: string,
   earlierError: () => CommandError = syntaxError,
 ): void {
   if (store.logVersion < LOG_VERSION.trimPolicies) throw earlierError();
-  requireRingFormat(store, "orderedWrites", `${option.toUpperCase()} option`);
 }

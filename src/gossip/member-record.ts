@@ -45,7 +45,7 @@ export interface MemberRecord extends RecordVersion {
   readonly stats?: HostPort | undefined;
   /** True if `stats` uses HTTPS. */
   readonly statsTls?: boolean | undefined;
-  /** Undefined while the member starts, and up to release 0.3.0. */
+  /** Undefined while the member starts. */
   readonly condition?: MemberCondition | undefined;
   readonly datacenter: string;
   readonly rack: string;

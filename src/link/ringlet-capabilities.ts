@@ -76,7 +76,7 @@ export const RELAY = numbers("ringlet_relay", [0, 1]);
 
 /**
  * The newest ring format that both members can read and write (ring/peers/format-switch.ts). A node
- * supports every format up to its newest. It advertises only the floor and the newest, in one byte
+ * advertises only the floor and the newest, in one byte
  * each, because the built-in capabilities fill the advertisement (opening.ts).
  */
 export const FORMAT: Capability<number> = {

@@ -108,7 +108,7 @@ export class AwakeRegion {
     });
     dispatcher.untilLinked = (command) => this.#untilLinked(command);
     // Commands in runs would bypass #untilSwitched(). The format switch allows them again.
-    if (this.#ring.format?.awaitsUnseen) runKernelOf(node.store).allowRunCommands(false, false);
+    if (this.#ring.format?.awaitsUnseen) runKernelOf(node.store).allowRunCommands(false);
     node.onTick(() => this.#tick());
     if (node.settings.get("cache")) runAsCache(node, ledger, config.writes);
   }

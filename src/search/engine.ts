@@ -104,7 +104,7 @@ export class SearchEngine implements SearchRunner {
         hasValkeyOptions: this.#store.logVersion >= LOG_VERSION.valkeySearchOptions,
         // Only a script can store an error, so other callers get the reason.
         requireVersion5: (option, error) =>
-          requireVersion5(this.#store, option, call.isOfScript ? error : () => tooEarly(option)),
+          requireVersion5(this.#store, call.isOfScript ? error : () => tooEarly(option)),
       });
     call.goOn({ steps });
   }

@@ -9,6 +9,7 @@ import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { MakeScripts } from "../server/script-commands.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { StrictMember } from "../strict/member.ts";
 import type { OpeningParts } from "../strict/open.ts";
@@ -38,6 +39,8 @@ export interface SimPlatform {
 export interface NodeSabotage {
   readonly kernel?: (kernel: KernelExports) => KernelExports;
   readonly transport?: (transport: Transport) => Transport;
+  /** Called with each node's store before the node starts. */
+  readonly store?: (store: EmbeddedStore) => void;
   /** Called with the persisted table of each node that has a disk. */
   readonly kept?: (kept: PersistedTable) => void;
   /** Called with each node's ring before the node starts. */
@@ -58,8 +61,6 @@ export interface ClusterFacts {
   readonly webSockets?: boolean | undefined;
   /** True if nodes also listen for memcached clients. */
   readonly memcached?: boolean | undefined;
-  /** Holds the ring at this format, as a member of an older release does. */
-  readonly ringFormat?: number | undefined;
   /** Cluster options shared by all nodes. */
   readonly cluster?: Pick<
     ClusterOptions,

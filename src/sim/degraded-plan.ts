@@ -45,7 +45,6 @@ export function drawDegradedPlan(seed: string, focus: Focus): RunPlan {
   return {
     ...scene,
     scenario,
-    ...(focus.ringFormat !== undefined && { ringFormat: focus.ringFormat }),
     cluster: { hash: "murmur" },
     paths: { near, far, client: CALM_PATH },
     clients: scene.places.map(clientOf),

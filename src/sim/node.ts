@@ -36,7 +36,6 @@ import { DiskInTime } from "./group/disk-in-time.ts";
 import { overWebSockets } from "./network/web-sockets.ts";
 import type { Network } from "./network.ts";
 import { SERVED } from "./node-facts.ts";
-import { holdFormat } from "./older-format.ts";
 import { CLIENT_PORT, MEMCACHED_PORT, type NodePlace, PEER_PORT, targetAt } from "./places.ts";
 import { type SimProcess, START_MS } from "./process.ts";
 import type { World } from "./world.ts";
@@ -305,8 +304,7 @@ export class SimNode {
         persistence,
       });
       node.store.valueFormat = redisValues;
-      if (node.ring !== undefined && facts.ringFormat !== undefined)
-        holdFormat(node.ring, facts.ringFormat);
+      sabotage?.store?.(node.store);
       if (node.ring !== undefined) sabotage?.ring?.(node.ring);
       if (node.persisted !== undefined) sabotage?.kept?.(node.persisted);
       const storage = disk && persistence && { disk, persistence, fsync: facts.settings.fsync };

@@ -7,7 +7,7 @@ import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
 import { type NodePlace, places } from "./cluster.ts";
 import { drawChanges, drawRemovals, leavingIn, type MemberChange } from "./faults/changes.ts";
 import { drawFaults, type FaultSurroundings } from "./faults/draw.ts";
-import type { Fault, FaultKinds } from "./faults/fault.ts";
+import type { Fault, FaultKind } from "./faults/fault.ts";
 import type { PathModel } from "./network/pipe.ts";
 import { Random } from "./random.ts";
 import { type CommandKind, drawWorkload, type Workload } from "./workload/commands.ts";
@@ -39,8 +39,6 @@ export interface RunPlan {
   readonly disks?: boolean;
   /** True if the links between members use WebSockets. */
   readonly webSockets?: boolean;
-  /** Holds the ring at this format. By default, the ring switches to the newest format. */
-  readonly ringFormat?: number;
   /** The network models within a datacenter, between datacenters, and between clients and nodes. */
   readonly paths: { readonly near: PathModel; readonly far: PathModel; readonly client: PathModel };
   readonly clients: readonly ClientPlan[];
@@ -59,7 +57,7 @@ export interface RunPlan {
 /** Overrides for the random choices of a plan, to concentrate a run on one scenario. */
 export interface Focus {
   /** The fault kinds to use. Slow members and faults of datacenters need `scenarios` instead. */
-  readonly faults?: FaultKinds;
+  readonly faults?: readonly FaultKind[];
   /** Multiplier for the fault rate. */
   readonly intensity?: number;
   /** A custom fault generator, which replaces the default generator. */
@@ -70,7 +68,6 @@ export interface Focus {
   readonly level?: ConsistencyLevel;
   readonly settings?: Partial<SettingValues>;
   readonly disks?: boolean;
-  readonly ringFormat?: number;
   /** Overrides for the network model within a datacenter. */
   readonly path?: Partial<PathModel>;
   /**
@@ -87,8 +84,7 @@ export interface Focus {
    * Selects the workload on all types (typed-plan.ts), with keys of these roles. An empty list allows
    * every role.
    */
-  // biome-ignore lint/suspicious/noExplicitAny: as in FaultKinds, earlier releases have fewer words.
-  readonly roles?: readonly any[] & readonly Role[];
+  readonly roles?: readonly Role[];
   /** With `roles`, replaces the random keys. workload/typed-keys.ts describes their names. */
   readonly keys?: readonly string[];
   /** Selects these scenarios of degraded-plan.ts. An empty list allows every scenario. */
@@ -143,7 +139,6 @@ export function drawPlan(seed: string, options: PlanOptions = {}): RunPlan {
     settings: { ...settings, ...focus.settings },
     disks,
     webSockets: random.fork("web sockets").chance(0.15),
-    ...(focus.ringFormat !== undefined && { ringFormat: focus.ringFormat }),
     paths: drawPaths(random.fork("paths"), focus.path),
     clients,
     workload: { ...drawWorkload(random.fork("workload"), focus.commands), ...focus.workload },

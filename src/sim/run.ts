@@ -151,7 +151,7 @@ class Run {
     const { near, far, client } = this.#plan.paths;
     this.#calm = { near: calmed(near), far: calmed(far), client };
     this.#world = new World({ seed, settle, record });
-    const { places, settings, cluster, disks, webSockets, ringFormat } = this.#plan;
+    const { places, settings, cluster, disks, webSockets } = this.#plan;
     const all = [...places, ...(this.#plan.changes ?? []).map(({ place }) => place)];
     this.#places = new Map(all.map((place) => [place.host, place]));
     this.#network = new Network(this.#world, { path: (from, to) => this.#path(from, to) });
@@ -162,7 +162,6 @@ class Run {
       cluster,
       disks,
       webSockets,
-      ringFormat,
       sabotage,
       areChanging,
       ...(settings.strictDatabases && { services: strictServices(platform) }),

@@ -1,10 +1,3 @@
-/**
- * Negative controls for the checkers. Each sabotage deliberately breaks one rule of the engine,
- * either at the boundary between host and kernel or in the state that the ring reports. The
- * simulator must detect every sabotage, or its passing runs prove nothing. Only tests use this
- * file.
- */
-import { RING_FORMAT } from "../base/ring-format.ts";
 import type { Ring } from "../ring/ring.ts";
 import { REQUEST_KIND } from "../ring/ring-api.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
@@ -46,8 +39,8 @@ const BUSY = {
   durationMs: 4000,
   clients: { count: 6, thinkMs: 8 },
 } as const satisfies Focus;
-/** The format in which the kernel of the client's member stamps and counts a SET at a quorum. */
-const BLIND_WRITES = { ringFormat: RING_FORMAT.jsonAndSearch } as const satisfies Focus;
+/** In ring format 1, the kernel of the client's member stamps and counts a SET at a quorum. */
+const FORMAT_1 = { formatUpgrade: "postpone" } as const;
 const FEW_KEYS = { registers: 2, valueBytes: 100 };
 /** Repeated partitions that last long enough to be detected, followed by quick reconnects. */
 const APART = {
@@ -134,7 +127,7 @@ export const SABOTAGES = {
     kernel: mintTwice,
     focus: {
       ...BUSY,
-      ...BLIND_WRITES,
+      settings: FORMAT_1,
       faults: [],
       skewMs: 0,
       workload: FEW_KEYS,
@@ -147,7 +140,7 @@ export const SABOTAGES = {
     ring: keepOwnClock,
     focus: {
       ...BUSY,
-      ...BLIND_WRITES,
+      settings: FORMAT_1,
       faults: ["stall"],
       intensity: 3,
       skewMs: 4000,
@@ -286,8 +279,8 @@ export const SABOTAGES = {
   "next owners not written to": {
     kernel: writeToPresentOwners,
     checker: "replicas",
-    // In later formats, a new owner verifies its copy and fetches the keys that it has missed.
-    focus: { ...CHANGING, ringFormat: RING_FORMAT.bloomFilters },
+    // In the latest format, a new owner verifies its copy and fetches the keys that it has missed.
+    focus: { ...CHANGING, settings: { ...CHANGING.settings, ...FORMAT_1 } },
   },
   /**
    * While a range moves, acknowledges a write once a quorum of the future owners has it, although
@@ -297,7 +290,7 @@ export const SABOTAGES = {
     kernel: countNextOwners,
     focus: {
       ...CHANGING,
-      ...BLIND_WRITES,
+      settings: { ...CHANGING.settings, ...FORMAT_1 },
       drawFaults: drawSilences,
       durationMs: 8000,
       clients: { count: 12, thinkMs: 8 },

@@ -1,8 +1,3 @@
-/**
- * Generates short runs of the workload on all types. A run has a small cluster, a few keys and about
- * a hundred commands, so that conflicts are frequent and thousands of runs take only minutes.
- */
-import { LATEST_RING_FORMAT, RING_FORMAT } from "../base/ring-format.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import type { ConsistencyLevel } from "../ring/quorum/levels.ts";
 import { type NodePlace, places } from "./cluster.ts";
@@ -96,7 +91,6 @@ export function drawTypedPlan(seed: string, focus: Focus, hasScripts = false): R
       ...focus.settings,
     },
     disks,
-    ...(focus.ringFormat !== undefined && { ringFormat: focus.ringFormat }),
     paths: { near, far: { ...near, latencyMs: 10 }, client: CALM_PATH },
     clients,
     workload: {
@@ -122,9 +116,8 @@ function drawIndirect(random: Random, hasScripts: boolean): IndirectShares {
 }
 
 function drawKeys(random: Random, focus: Focus): string[] {
-  const { roles: only = [], ringFormat = LATEST_RING_FORMAT } = focus;
-  const isAvailable = (role: Role) => role !== "filters" || ringFormat >= RING_FORMAT.bloomFilters;
-  const roles = only.length > 0 ? only : (Object.keys(ROLES) as Role[]).filter(isAvailable);
+  const { roles: only = [] } = focus;
+  const roles = only.length > 0 ? only : (Object.keys(ROLES) as Role[]);
   return Array.from({ length: 2 + random.below(3) }, () => {
     const role = random.pick<Role>(roles);
     return `{${random.below(1000)}}${role}:${random.pick<string>(ROLES[role])}`;

@@ -145,6 +145,28 @@ it.for([0, 1])(
   },
 );
 
+it("a postponed ring with the previous release stays in format 1, where WATCH works on a hash", async (context) => {
+  const released = { main: releasedMain(context, PREVIOUS.release) };
+  const cluster = await startInProcess({
+    places: places(2),
+    processes: [1],
+    flags: [...QUORUM, "--format-upgrade", "postpone"],
+    runOf: () => released,
+  });
+  await cluster.ready();
+  const { members } = cluster;
+  await ask(members[0]!, "HSET", "hash", "n", "0");
+  // One of the two members compares the version that the other has read.
+  for (const [index, member] of members.entries()) {
+    const increment = [["WATCH", "hash"], ["MULTI"], ["HINCRBY", "hash", "n", "1"], ["EXEC"]];
+    expect((await member.send(...increment)).at(-1)).toBe(`*1\r\n:${index + 1}\r\n`);
+    expect(await formatAt(member)).toBe(1);
+  }
+  for (const member of members) await ask(member, "CONFIG", "SET", "format-upgrade", "auto");
+  await switchedTo(LATEST_RING_FORMAT, members);
+  await cluster.equal();
+});
+
 it("a ring with a member of the previous release can switch to --hash slot", async (context) => {
   const released = { main: releasedMain(context, PREVIOUS.release) };
   const cluster = await startInProcess({

@@ -18,7 +18,8 @@ const SEEDS = 16;
 
 /** A seed that shows a control, if seed 1 does not. */
 const KNOWN_SEEDS: Record<string, number> = {
-  "stamp minted twice": 2,
+  "stamp minted twice": 5,
+  "stale taken for an acknowledgement": 2,
   "tombstone dropped early": 2,
   "incarnation going backwards": 2,
   "next owners read too early": 2,

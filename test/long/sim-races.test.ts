@@ -4,17 +4,27 @@ import { describe, expect, it } from "vitest";
 import { RING_FORMAT } from "../../src/base/ring-format.ts";
 import { commands } from "../../src/commands/commands.ts";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
+import type { NodeSabotage } from "../../src/sim/cluster-facts.ts";
 import type { RaceReport } from "../../src/sim/races/healthy-ring.ts";
 import { type HistoryOptions, runHistories } from "../../src/sim/races/history-run.ts";
 import { type PairOptions, runPairs } from "../../src/sim/races/pair-run.ts";
 import { allRacers } from "../../src/sim/races/racers.ts";
 import { breadth } from "../breadth.ts";
 import { SEED, seedsToSearch } from "../seed.ts";
+import { UNORDERED_WRITES } from "../sim/unordered-writes.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";
 
 const common = { platform: platformUnderTest(), settle };
-const UNORDERED = { ringFormat: RING_FORMAT.jsonAndSearch };
+const UNORDERED = { sabotage: UNORDERED_WRITES };
+/** Makes a change of an expiry count as a write to the value. */
+const STAMPED_EXPIRY: NodeSabotage = {
+  kernel: (kernel) => ({
+    ...kernel,
+    setSeparateExpiry() {},
+    setRingFormat: (format) => kernel.setRingFormat(Math.min(format, RING_FORMAT.orderedWrites)),
+  }),
+};
 const seeds = (count: number) => Array.from({ length: count }, (_, i) => `${SEED}.${i}`);
 const textsOf = ({ problems }: RaceReport) => problems.map(({ text }) => text).join("\n");
 
@@ -78,11 +88,10 @@ describe("two racing writes at DC_QUORUM", () => {
     });
 
     it.each(breadth(["GETEX"], ["GETEX", "HGETEX"]))(
-      "let %s undo a write in the format of 0.3.0",
+      "let %s undo a write if an expiry gives the value a new stamp",
       async (name) => {
-        const ringFormat = RING_FORMAT.orderedWrites;
         await expectDetected("pairs", (seed) =>
-          race({ seed, datacenters: 2, ringFormat, only: [name] }),
+          race({ seed, datacenters: 2, sabotage: STAMPED_EXPIRY, only: [name] }),
         );
       },
     );

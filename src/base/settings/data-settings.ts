@@ -266,7 +266,7 @@ export const DATA_SETTINGS = {
     flag: "counters",
     atRunTime: false,
     description:
-      "Comma-separated names of declared counters, which merge even before the switch to ring format 2, and show each member's contribution in HGETALL. After the switch, all counters merge without being declared. A trailing * matches all keys with that prefix. Must be the same on all members.",
+      "Comma-separated names of declared counters, which merge even before the switch to ring format 8, and show each member's contribution in HGETALL. After the switch, all counters merge without being declared. A trailing * matches all keys with that prefix. Must be the same on all members.",
   },
   ceilingBytes: {
     type: "bytes",

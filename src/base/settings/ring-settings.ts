@@ -183,7 +183,7 @@ export const RING_SETTINGS = {
     flag: "format-upgrade",
     atRunTime: true,
     description:
-      "When the cluster switches to this release's data formats. The switch is permanent and enables all data types in a ring. auto: when every member supports them. postpone: not while any member has this value, so that a rollback remains possible. force: like auto, but a ring does not wait for members that this node has not seen.",
+      "When a ring switches from format 1, which has only strings and hashes, to the format with all data types. The switch is permanent. auto: when no member is a Dynomite node. postpone: not while any member has this value, so that Dynomite nodes can return. force: like auto, but without waiting for members that this node has not seen.",
   },
   hintWindowMs: {
     type: "integer",

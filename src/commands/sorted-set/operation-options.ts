@@ -67,7 +67,7 @@ export function readOptions(
     } else if (word === "aggregate" && isWeighted && left > 0) {
       const name = args.word(++i);
       options.ignoresScores = name === "count";
-      if (options.ignoresScores) requireVersion5(call.store, "aggregate count");
+      if (options.ignoresScores) requireVersion5(call.store);
       const aggregate = AGGREGATES.get(options.ignoresScores ? "sum" : name);
       if (aggregate === undefined) throw syntaxError();
       options.aggregate = aggregate;

@@ -86,7 +86,7 @@ function readOptions({ store, args }: Call, isAdding: boolean): Options {
     if (isAdding && word === "nomkstream") continue;
     if (POLICIES.includes(word)) {
       if (options.policy !== undefined) throw unknownWord();
-      requireVersion5(store, word, unknownWord);
+      requireVersion5(store, unknownWord);
       options.policy = word;
       options.policyIndex = at;
       continue;

@@ -8,8 +8,6 @@ import type { Version } from "./version.ts";
 export interface MachineHost {
   /** The reason why the group is unavailable, if this node knows of one. */
   readonly unavailableReason?: string | undefined;
-  /** @deprecated Use `unavailableReason`. */
-  readonly hindrance?: string | undefined;
   /**
    * Opens the state machine with this name, and creates it if it does not exist. Resolves when this
    * node has the machine, which is immediate after the first time. Rejects with GROUP_TYPE_MISMATCH

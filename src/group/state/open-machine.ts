@@ -18,10 +18,6 @@ export class GroupMachines implements MachineHost {
     return this.#group.refusal ?? this.#group.unavailableReason;
   }
 
-  get hindrance(): string | undefined {
-    return this.unavailableReason;
-  }
-
   async open<M extends Machine>(
     kind: MachineKind<M>,
     { name, type }: Omit<MachineIdentity, "kind">,

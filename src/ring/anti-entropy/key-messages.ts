@@ -35,7 +35,7 @@ export interface KeyMessage {
   readonly hasChanged: boolean;
   /** In an answer: the replica had no memory for the frames of the request. */
   readonly isFull: boolean;
-  /** In the answer to "open": several requests for pages may be in flight. False up to 0.3.0. */
+  /** In the answer to "open": several requests for pages may be in flight. */
   readonly overlapsPages: boolean;
   /** In an answer: the number of elements and tombstones. In a request for a page: its size limit. */
   readonly size: number;

@@ -11,7 +11,7 @@
  *   ENTRIES   0 u8 3   1 u8 bits   2 u16 0   4 u32 name   8 u32 symbols   12 leaves (leaf-set.ts)
  *   answer    a sketch of the elements of the entries in those leaves
  *   RECORDS   0 u8 4   1 u8 bits   2 u8 next database (16: no records wanted)
- *             3 u8 maximum size of the page in KiB (0: any; older releases ignore it)   4 u32 name
+ *             3 u8 maximum size of the page in KiB (0: any)   4 u32 name
  *             8 u32 cursor   12 u32 number of wanted elements (2^32 - 1: all)
  *             16 leaves, the elements (u64, ascending), frames to apply
  *   answer    0 u8 next database (16: complete)   1 u8[3] 0   4 u32 cursor   8 u32 records changed

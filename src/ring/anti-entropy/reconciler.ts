@@ -78,7 +78,7 @@ export class Reconciler {
       );
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
-      // Single keys can also be reconciled with a full replica, and with one of release 0.5.0.
+      // Single keys can also be reconciled with a full replica.
       return keys;
     }
   }

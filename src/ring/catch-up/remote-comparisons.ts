@@ -7,8 +7,6 @@
  * REQUEST_KIND.compareLocally and its response are empty.
  */
 import { RingletError } from "../../base/errors.ts";
-import { RING_FORMAT } from "../../base/ring-format.ts";
-import { FORMAT } from "../../link/ringlet-capabilities.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { LeafSet } from "../placement/leaf-set.ts";
 import type { Member } from "../placement/topology.ts";
@@ -56,11 +54,11 @@ export class RemoteComparisons {
     return ring.topology.datacenters.length > 1 && comparer() !== undefined;
   }
 
-  /** Returns true if a connected member is in another datacenter and supports these comparisons. */
+  /** Returns true if a connected member is in another datacenter, and comparisons are on. */
   supports({ index, datacenter }: Member): boolean {
     const { ring, peers } = this.#parts;
     if (datacenter === ring.topology.self.datacenter || !this.isOn) return false;
-    return (peers.of(index)?.session?.agreed.get(FORMAT) ?? 0) >= RING_FORMAT.datacenters;
+    return peers.of(index)?.session !== undefined;
   }
 
   /** Fetches what a copy would bring, and passes it on. Returns false if the copy is still needed. */

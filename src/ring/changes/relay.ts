@@ -187,7 +187,7 @@ export class ChangeRelay {
       return Promise.resolve(true);
     }
     const source = this.#sources.get(member);
-    // An older member may report a position before writes that it has just acknowledged.
+    // In ring format 1, a member may report a position before writes that it has just acknowledged.
     if (source === undefined || (port.format?.current ?? 0) < RING_FORMAT.orderedWrites) {
       return Promise.resolve(false);
     }

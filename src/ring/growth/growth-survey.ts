@@ -115,7 +115,7 @@ export class GrowthSurvey {
     };
   }
 
-  /** Resolves to undefined if the member is down or slow, or runs a release that does not count. */
+  /** Resolves to undefined if the member is down or slow. */
   async #askOne(member: Member): Promise<MemberGrowth | undefined> {
     const { ring } = this.#parts;
     if (member === ring.topology.self) return this.#own();

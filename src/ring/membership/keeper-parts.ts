@@ -43,8 +43,8 @@ export interface TopologyKeeperParts {
    * Returns the reason why membership changes are unavailable, or undefined if they are available.
    */
   unavailableReason(): string | undefined;
-  /** Returns what keeps the cluster from a ring format, or undefined if it has reached it. */
-  pendingFormat(needed: number): string | undefined;
+  /** Returns what keeps the cluster from the latest ring format, or undefined if it has switched. */
+  pendingFormat(): string | undefined;
   /** Returns the reason why a node with these options cannot join, or undefined if it can. */
   refusalOf(joining: JoinOptions): string | undefined;
   /** Returns the reason why the ring cannot have several racks, or undefined if it can. */

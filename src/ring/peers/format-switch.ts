@@ -1,10 +1,10 @@
 /**
- * Switches the cluster to the newest ring format (src/base/ring-format.ts) that all members have.
+ * Switches the cluster from the initial ring format (src/base/ring-format.ts) to the latest one.
  *
- * A member switches when it has seen that every member supports the format and none postpones the
- * switch, or when a peer reports that it has switched. A member sends that report before any frame
- * in the new format, so no agreement protocol is needed. The switch is permanent: from then on,
- * peers that do not support the format are refused.
+ * A member switches when it has seen that no member is a Dynomite node or postpones the switch, or
+ * when a peer reports that it has switched. A member sends that report before any frame in the new
+ * format, so no agreement protocol is needed. The switch is permanent: from then on, Dynomite nodes
+ * are refused.
  */
 import { flagName } from "../../base/advice.ts";
 import { formatHostPort } from "../../base/host-port.ts";
@@ -12,8 +12,6 @@ import type { Logger } from "../../base/logger.ts";
 import { featuresOf, LATEST_RING_FORMAT, RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import type { AgreedCapabilities } from "../../link/capability.ts";
-import { FORMAT } from "../../link/ringlet-capabilities.ts";
 import type { Member, Topology } from "../placement/topology.ts";
 import type { FormatBlocker, FormatView } from "../ring-api.ts";
 import type { Peer, Peers } from "./peers.ts";
@@ -38,12 +36,10 @@ export interface FormatSwitchParts {
   readonly isEmbedded: boolean;
   /** Returns true if the node has started with data from an earlier run. */
   hasStoredData(): boolean;
-  /** Returns the version of the topology in use. It is 0 until a member has joined or left. */
-  topologyVersion(): number;
   /** Returns true if this node has heard of a newer topology than the one in use. */
   isTopologyStale(): boolean;
-  /** Puts a format into effect on this node. */
-  use(format: number): void;
+  /** Puts the latest format into effect on this node. */
+  use(): void;
   /** Sends this node's state to all peers. */
   announce(): void;
 }
@@ -56,9 +52,9 @@ const CONNECT_MS = 10_000;
 
 export class FormatSwitch implements FormatView {
   readonly #parts: FormatSwitchParts;
-  #current: number;
-  /** The newest format that each member supported in its last session, by member index. */
-  readonly #supported = new Map<number, number>();
+  #hasSwitched: boolean;
+  /** The indexes of the members that have connected as Ringlet nodes since this node started. */
+  readonly #seen = new Set<number>();
   /** The indexes of members that were refused as Dynomite nodes and have not connected since. */
   readonly #refusedDynomites = new Set<number>();
   /** Undefined until start() is called. */
@@ -69,8 +65,8 @@ export class FormatSwitch implements FormatView {
 
   constructor(parts: FormatSwitchParts) {
     this.#parts = parts;
-    this.#current = parts.stored?.format ?? RING_FORMAT.initial;
-    if (this.#current !== RING_FORMAT.initial) parts.use(this.#current);
+    this.#hasSwitched = (parts.stored?.format ?? RING_FORMAT.initial) !== RING_FORMAT.initial;
+    if (this.#hasSwitched) parts.use();
     parts.settings.onChange("formatUpgrade", () => {
       this.consider();
       parts.announce();
@@ -78,7 +74,7 @@ export class FormatSwitch implements FormatView {
   }
 
   get current(): number {
-    return this.#current;
+    return this.#hasSwitched ? LATEST_RING_FORMAT : RING_FORMAT.initial;
   }
 
   get hasUpgraded(): boolean {
@@ -93,7 +89,7 @@ export class FormatSwitch implements FormatView {
   get blockers(): FormatBlocker[] {
     if (!this.#isPending) return [];
     return this.#parts.topology.members.flatMap((member) => {
-      const reason = this.#blockedBy(member, LATEST_RING_FORMAT);
+      const reason = this.#blockedBy(member);
       return reason === undefined ? [] : [{ member, reason }];
     });
   }
@@ -113,26 +109,25 @@ export class FormatSwitch implements FormatView {
 
   /** Allows the switch from now on. Must be called after the data files have been opened. */
   start(): void {
-    this.#startedAt = this.#parts.runtime.monotonic();
-    if (this.#isPending && this.#parts.hasStoredData()) this.#hasUsedOlderFormat = true;
+    const { runtime, stored, hasStoredData } = this.#parts;
+    this.#startedAt = runtime.monotonic();
+    if (this.#isPending && hasStoredData()) this.#hasUsedOlderFormat = true;
+    if (this.#hasSwitched && stored !== undefined && stored.format < LATEST_RING_FORMAT) {
+      this.#hasUsedOlderFormat = true;
+      this.#switch();
+    }
     this.consider();
   }
 
-  /** Switches if every member allows it. Must be called periodically. */
-  consider(): void {
-    if (!this.#mayHaveForgottenMembers) this.require();
-  }
-
   /**
-   * Switches to the newest format that every member allows, for a command that needs it. Returns
-   * the reason if that is not the newest format of this release.
+   * Switches if every member allows it, and otherwise returns the reason. Must be called
+   * periodically.
    */
-  require(): string | undefined {
+  consider(): string | undefined {
     if (!this.#isPending) return undefined;
-    const format = this.#allowedFormat();
-    const maySwitch = this.#startedAt !== undefined && !this.#parts.isTopologyStale();
-    if (format > this.#current && maySwitch) this.#switchTo(format);
     const { blockers } = this;
+    const maySwitch = this.#startedAt !== undefined && !this.#parts.isTopologyStale();
+    if (blockers.length === 0 && maySwitch) this.#switch();
     if (blockers.some(({ reason }) => reason !== "unseen")) this.#hasUsedOlderFormat = true;
     if (blockers.length > 0) this.#logBlockers(blockers);
     return this.pending;
@@ -141,24 +136,15 @@ export class FormatSwitch implements FormatView {
   /** Handles the state that a peer has reported in its hello or in a STATUS frame. */
   heard({ member, session, state }: Peer): void {
     if (session === undefined || state === undefined) return;
-    const supported = session.agreed.get(FORMAT);
-    this.#supported.set(member.index, supported);
+    this.#seen.add(member.index);
     this.#refusedDynomites.delete(member.index);
-    const format = Math.min(state.format, supported);
-    if (format > this.#current && this.#parts.isEmbedded) this.#switchTo(format);
+    if (state.format > RING_FORMAT.initial && this.#isPending) this.#switch();
     else this.consider();
-  }
-
-  /** Returns the reason for refusing a peer with these capabilities. Both nodes log the text. */
-  refusalOf(agreed: AgreedCapabilities): string | undefined {
-    const supported = agreed.get(FORMAT);
-    if (supported >= this.#current) return undefined;
-    return `the cluster has permanently switched to ring format ${this.#current}, and the refused node's release supports only format ${supported}; upgrade that node`;
   }
 
   /** Returns the reason for refusing a member that has turned out to be a Dynomite node. */
   refuseDynomite(link: number): string | undefined {
-    if (this.#current === RING_FORMAT.initial) return undefined;
+    if (!this.#hasSwitched) return undefined;
     this.#refusedDynomites.add(link);
     return this.dynomiteRefusal;
   }
@@ -171,21 +157,11 @@ export class FormatSwitch implements FormatView {
     if (this.#refusedDynomites.size === 0) return undefined;
     const { memberAt } = this.#parts.topology;
     if (![...this.#refusedDynomites].some((link) => memberAt(link) !== undefined)) return undefined;
-    return `the cluster has permanently switched to ring format ${this.#current}, which Dynomite does not support; replace the Dynomite node with a Ringlet node`;
+    return `the cluster has permanently switched to ring format ${LATEST_RING_FORMAT}, which Dynomite does not support; replace the Dynomite node with a Ringlet node`;
   }
 
   get #isPending(): boolean {
-    return this.#current < LATEST_RING_FORMAT && this.#parts.isEmbedded;
-  }
-
-  /**
-   * True while older members that this node does not know of may still connect. A node without a
-   * data directory forgets the members that have joined it, and restarts as a ring of one.
-   */
-  get #mayHaveForgottenMembers(): boolean {
-    const { stored, topology, topologyVersion } = this.#parts;
-    const isAlone = topology.members.length === 1 && topologyVersion() === 0;
-    return isAlone && stored === undefined && this.#isStarting;
+    return !this.#hasSwitched && this.#parts.isEmbedded;
   }
 
   get #isStarting(): boolean {
@@ -193,47 +169,31 @@ export class FormatSwitch implements FormatView {
     return startedAt === undefined || this.#parts.runtime.monotonic() - startedAt < CONNECT_MS;
   }
 
-  #allowedFormat(): number {
-    const { members } = this.#parts.topology;
-    for (let format = LATEST_RING_FORMAT; format > this.#current; format--) {
-      if (members.every((member) => this.#blockedBy(member, format) === undefined)) return format;
-    }
-    return this.#current;
-  }
-
-  #blockedBy(member: Member, format: number): FormatBlocker["reason"] | undefined {
+  #blockedBy(member: Member): FormatBlocker["reason"] | undefined {
     const { topology, peers, settings } = this.#parts;
     if (member === topology.self) return this.isPostponed ? "postponed" : undefined;
     const peer = peers.of(member.index);
     if (peer?.isDynomite === true) return "dynomite";
-    const supported = this.#supported.get(member.index);
-    if (supported === undefined) {
+    if (!this.#seen.has(member.index)) {
       return settings.get("formatUpgrade") === "force" ? undefined : "unseen";
     }
-    if (supported < format) return "older";
     return peer?.state?.postponesFormat === true ? "postponed" : undefined;
   }
 
-  #switchTo(format: number): void {
+  #switch(): void {
     const { stored, use, announce, peers, log } = this.#parts;
-    if (this.#current !== RING_FORMAT.initial || format < LATEST_RING_FORMAT) {
-      this.#hasUsedOlderFormat = true;
-    }
-    this.#current = format;
+    const format = LATEST_RING_FORMAT;
+    this.#hasSwitched = true;
     stored?.storeFormat(format);
-    // A member may have been downgraded after the peer that reported the switch last saw it.
-    for (const { member, session, dnode } of peers.all) {
-      const refusal = session && this.refusalOf(session.agreed);
-      if (refusal !== undefined) session!.close(refusal);
-      dnode?.close(this.refuseDynomite(member.index)!);
-    }
-    use(format);
+    // A member may have become a Dynomite node after the peer that reported the switch last saw it.
+    for (const { member, dnode } of peers.all) dnode?.close(this.refuseDynomite(member.index)!);
+    use();
     announce();
     // Under the autopilot, a node starts at every promotion.
     const isRoutine = this.#parts.topology.self.isPiloted && !this.#hasUsedOlderFormat;
     log[isRoutine ? "debug" : "info"](
       this.#hasUsedOlderFormat
-        ? `The cluster has switched to ring format ${format}, which has ${featuresOf(format)}. The switch is permanent: older releases and Dynomite nodes can no longer be members.`
+        ? `The cluster has switched to ring format ${format}, which has ${featuresOf(format)}. The switch is permanent: Dynomite nodes can no longer be members.`
         : `The cluster uses ring format ${format}, which has ${featuresOf(format)}.`,
     );
     if (this.isPostponed) {
@@ -250,18 +210,17 @@ export class FormatSwitch implements FormatView {
     const text = explain(blockers);
     if (text === this.#logged) return;
     this.#logged = text;
-    this.#parts.log.info(`The cluster still uses ring format ${this.#current}. ${text}.`);
+    this.#parts.log.info(`The cluster still uses ring format ${this.current}. ${text}.`);
   }
 }
 
 /** The description of each kind of blocker, and its remedy. */
 const REMEDIES: Readonly<Record<FormatBlocker["reason"], (members: string) => string>> = {
   dynomite: (members) => `Replace the Dynomite nodes with Ringlet nodes: ${members}`,
-  older: (members) => `Upgrade the members that run an older release: ${members}`,
   postponed: (members) =>
     `Run CONFIG SET format-upgrade auto on the members that postpone the switch: ${members}`,
   unseen: (members) =>
-    `Start or remove the members that this node has not seen since it started: ${members} (if they run this release, CONFIG SET format-upgrade force switches without them)`,
+    `Start or remove the members that this node has not seen since it started: ${members} (if they are Ringlet nodes, CONFIG SET format-upgrade force switches without them)`,
 };
 
 /** The number of members that an explanation names for each reason. */

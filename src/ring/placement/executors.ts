@@ -11,7 +11,7 @@ export interface Abilities {
   lacksLua?(member: Member): boolean;
   /** Returns true for a member that a majority of its datacenter finds slow. */
   isSlow?(member: Member): boolean;
-  /** True from ring format 4 on. Members of earlier releases know only byIndexSum(). */
+  /** False in ring format 1, which uses byIndexSum(). */
   readonly spreadsExecutors?: boolean;
 }
 

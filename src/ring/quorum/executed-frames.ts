@@ -15,7 +15,7 @@ export const NO_BALLOT = 1;
 const BALLOT_AT = 18;
 const SLICE_AT = 7;
 
-/** Says whether a BATCH is one of several that change a single key. Releases up to 0.5.0 ignore it. */
+/** Says whether a BATCH is one of several that change a single key. */
 export const SLICE = { none: 0, more: 1, last: 2 } as const;
 
 export const sliceOf = (batch: Uint8Array): number => batch[SLICE_AT]!;

@@ -3,7 +3,7 @@ import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { latin1 } from "../../base/latin1.ts";
-import { RING_FORMAT } from "../../base/ring-format.ts";
+import { LATEST_RING_FORMAT } from "../../base/ring-format.ts";
 import type { TopologyDocument } from "../../ring/membership/document.ts";
 import { refused, requireQuiet } from "../../ring/membership/edits.ts";
 import type { Member } from "../../ring/placement/topology.ts";
@@ -108,8 +108,8 @@ async function obstacleIn(parts: ConversionParts): Promise<string | undefined> {
   const down = members.find((member) => !ring.isUp(member) && ring.dnode(member) === undefined);
   if (down !== undefined) return `${nameOf(down)} ${IS_DOWN}`;
   await until(parts, () => ring.format!.awaitsUnseen === false);
-  if (parts.node.store.tryRingFormat(RING_FORMAT.orderedWrites)) return undefined;
-  return `the cluster has not switched to ring format ${RING_FORMAT.orderedWrites}: ${ring.format!.pending ?? "upgrade all members"}`;
+  if (parts.node.store.tryRingFormat(LATEST_RING_FORMAT)) return undefined;
+  return `the cluster has not switched to ring format ${LATEST_RING_FORMAT}: ${ring.format!.pending ?? "upgrade all members"}`;
 }
 
 /** Runs a check on all members, and resolves to the first objection, if there is one. */

@@ -50,7 +50,7 @@ export interface Call {
    * whether it still is what the caller's map says.
    */
   readonly whole?: { readonly shard: number; readonly slots: number } | undefined;
-  /** Set for a command that the DefinitionCoordinator runs in all shards. 0.3.0 ignores it. */
+  /** Set for a command that the DefinitionCoordinator runs in all shards. */
   readonly isOrdered?: boolean;
 }
 

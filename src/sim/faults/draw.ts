@@ -4,14 +4,7 @@
  */
 import type { NodePlace } from "../cluster.ts";
 import type { Random } from "../random.ts";
-import type {
-  Degradation,
-  Fault,
-  FaultKind,
-  FaultKinds,
-  PartitionFault,
-  PartitionShape,
-} from "./fault.ts";
+import type { Degradation, Fault, FaultKind, PartitionFault, PartitionShape } from "./fault.ts";
 
 export interface FaultSurroundings {
   readonly places: readonly NodePlace[];
@@ -20,7 +13,7 @@ export interface FaultSurroundings {
   /** Length of the period in which faults occur, in ms. */
   readonly durationMs: number;
   /** The fault kinds to use. Defaults to a random subset. */
-  readonly kinds?: FaultKinds | undefined;
+  readonly kinds?: readonly FaultKind[] | undefined;
   /** Multiplier for the fault rate. Defaults to 1. */
   readonly intensity?: number | undefined;
 }

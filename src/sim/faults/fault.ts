@@ -114,13 +114,6 @@ export type Fault =
 
 export type FaultKind = Fault["kind"];
 
-/**
- * A list that accepts only kinds of faults. Its elements are read as `any`, because applications
- * assign them to the shorter unions of kinds that earlier releases declare.
- */
-// biome-ignore lint/suspicious/noExplicitAny: see above.
-export type FaultKinds = readonly any[] & readonly FaultKind[];
-
 /** Formats a fault as one line of text. */
 export function describeFault(fault: Fault): string {
   const { kind, atMs, ...rest } = fault;

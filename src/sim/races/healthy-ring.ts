@@ -1,13 +1,9 @@
-/**
- * A simulated ring in which nothing fails. The seed determines the network delays
- * and the clock skew, which stay far below every timeout and limit.
- */
-import { LATEST_RING_FORMAT } from "../../base/ring-format.ts";
 import type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { checkErrors } from "../checkers/errors.ts";
 import type { Problem } from "../checkers/problem.ts";
 import { type ClusterFacts, places, SimCluster, type SimPlatform } from "../cluster.ts";
+import type { NodeSabotage } from "../cluster-facts.ts";
 import type { PathModel } from "../network/pipe.ts";
 import { CALM_PATH, Network } from "../network.ts";
 import { twoInEachRack } from "../plan.ts";
@@ -19,8 +15,8 @@ export interface RaceOptions extends WorldOptions {
   readonly platform: SimPlatform;
   /** A datacenter's three racks have one member each, or two that split the rack's keys. */
   readonly members: 3 | 6;
-  /** Holds the ring at this format. Formats without ordered writes are the negative control. */
-  readonly ringFormat?: number | undefined;
+  /** Breaks a rule in the members of the ring, for a negative control. */
+  readonly sabotage?: NodeSabotage | undefined;
 }
 
 export interface RaceReport {
@@ -82,7 +78,7 @@ export class HealthyRing {
       places: at,
       cluster: { hash: "murmur", hashTag: "{}" },
       settings: { readConsistency: setting, writeConsistency: setting },
-      ringFormat: options.ringFormat,
+      sabotage: options.sabotage,
     });
     const skewMs = random.pick([0, 5, 300, 2000]);
     for (const node of nodes) node.jumpClock(Math.round(random.between(-skewMs, skewMs)));
@@ -139,10 +135,9 @@ export class HealthyRing {
   }
 
   get #isReady(): boolean {
-    const { ringFormat = LATEST_RING_FORMAT } = this.#options;
     return (
       this.#clusters.every(({ isWhole }) => isWhole) &&
-      this.#clusters[0]!.nodes.every(({ served }) => served!.node.store.ringFormat === ringFormat)
+      this.#clusters[0]!.nodes.every(({ served }) => served!.node.store.hasAllTypes)
     );
   }
 

@@ -5,7 +5,6 @@
  * datacenters, the outcome may also follow from the merge rules (merge-rules.ts).
  */
 
-import { LATEST_RING_FORMAT, RING_FORMAT } from "../../base/ring-format.ts";
 import { commands } from "../../commands/commands.ts";
 import type { Command } from "../../store/command.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
@@ -34,18 +33,13 @@ import {
   type Request,
 } from "./racers.ts";
 
-/** The rows of earlier releases have these fields in `redisServer`. Races do not depend on them. */
-interface EarlierRow {
-  readonly redisServer?: Pick<Command, "changesValue" | "withoutStore">;
-}
-
 export interface PairOptions extends RaceOptions {
   /** Returns the kernel of the standalone node. */
   readonly loadTypes: () => KernelExports;
   /** With 2, the clients of each race are in different datacenters. Defaults to 1. */
   readonly datacenters?: 1 | 2 | undefined;
   /** The command table. Defaults to all commands. */
-  readonly table?: readonly (Command & EarlierRow)[] | undefined;
+  readonly table?: readonly Command[] | undefined;
   /** Races only the commands with these upper-case names, against any other. */
   readonly only?: readonly string[] | undefined;
 }
@@ -165,15 +159,7 @@ class PairRun {
   }
 
   #groupFor({ group }: Racer): string {
-    const hasFilters = (this.#options.ringFormat ?? LATEST_RING_FORMAT) >= RING_FORMAT.bloomFilters;
-    const groups = TYPED_GROUPS.filter((name) => hasFilters || name !== "bf");
-    return typeOf(groups.includes(group) ? group : this.#random.pick(groups));
-  }
-
-  /** Returns true if a ring that is held in an older format has refused a newer command. */
-  #needsNewerFormat(replies: readonly Reply[]): boolean {
-    const isRefusal = (reply: Reply) => isError(reply) && reply.error.includes("to ring format");
-    return this.#options.ringFormat !== undefined && replies.some(isRefusal);
+    return typeOf(TYPED_GROUPS.includes(group) ? group : this.#random.pick(TYPED_GROUPS));
   }
 
   #draw(group: string, racers: readonly Racer[]): Race {
@@ -211,7 +197,6 @@ class PairRun {
     const { beginMs, endMs } = results[1 - late]!;
     this.#lastMs = Math.min(endMs - beginMs, 6 * ring.hopMs);
     const replies = results.map(({ reply }) => reply);
-    if (this.#needsNewerFormat(replies)) return;
     const found = outcomeOf(replies, await contentsOf(random.pick(clients), race));
     const overlap = endMs >= results[late]!.beginMs;
     if (overlap) ring.world.sometimes.hit("two writes overlapped");
@@ -258,7 +243,6 @@ class PairRun {
       sends.map((send) => ring.sleep(random.between(0, FAR_MS / 2)).then(send)),
     );
     await ring.sleep(REPLICATED_MS);
-    if (this.#needsNewerFormat(replies)) return;
     const read = () => Promise.all(clients.map((client) => contentsOf(client, race)));
     let [here, there] = await read();
     if (await this.#differByDeletedItems(race, before, [here!, there!])) {

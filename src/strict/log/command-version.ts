@@ -1,7 +1,7 @@
 /** Refuses commands that belong to a newer log version than the one in use. */
 import { CommandError, type CommandFacts } from "../../store/command.ts";
 
-/** Throws CommandError for a command that members of an older release could not apply. */
+/** Throws CommandError for a command that the log's version does not have. */
 export function requireLogVersion(
   { fullName, facts }: { readonly fullName: string; readonly facts: CommandFacts },
   logVersion: number,

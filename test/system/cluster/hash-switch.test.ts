@@ -142,7 +142,7 @@ it("--hash slot alone does not switch a ring, and the switch needs all members",
 
 it.each([
   ["another hash tag", { hashTag: "[]" }, "slot needs --hash-tag {}, and the ring has []"],
-  ["an older ring format", { formatUpgrade: "postpone" }, "only in ring format 4 or later"],
+  ["an older ring format", { formatUpgrade: "postpone" }, "only in ring format 8"],
 ] as const)("the switch is refused in a ring with %s", async (_, options, reason) => {
   const nodes = await (await peersCluster(2, false, options)).startAll([0, 1]);
   await settled(nodes);

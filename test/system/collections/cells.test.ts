@@ -143,7 +143,6 @@ it("a cell accepts writes while a majority is up, and reports that it is offline
   expect([cell.isOnline, cell.value]).toEqual([false, "two of three"]);
   const { group } = nodes[0]!;
   expect(group.unavailableReason).toEqual(expect.any(String));
-  expect(group.hindrance).toBe(group.unavailableReason);
   nodes[0]!.served.node.settings.set("groupTimeoutMs", 200);
   const refused = await cell.set("alone").catch((error: unknown) => error);
   expect(refused).toMatchObject({ value: "alone" });

@@ -61,6 +61,6 @@ describe("a ring that postpones the format switch", () => {
   it("refuses the command and names the format", async () => {
     await expect(
       connect().call("FT.HYBRID", "i", "SEARCH", "*", "VSIM", "@v", "A"),
-    ).rejects.toThrow("no FT.HYBRID command until it has switched to ring format 4");
+    ).rejects.toThrow("no FT.HYBRID command until it has switched to ring format 8");
   });
 });

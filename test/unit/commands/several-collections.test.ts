@@ -204,7 +204,7 @@ it("a ring refuses SINTER, ZUNION and LMPOP until it has switched to all types",
   ]) {
     expect(harness.run(...command)).toMatchObject({
       error: expect.stringMatching(
-        /^ERR a ring has no .* until it has switched to ring format 2; nothing was changed/,
+        /^ERR a ring has no .* until it has switched to ring format 8; nothing was changed/,
       ),
     });
   }

@@ -1,7 +1,6 @@
 /** The commands and options from Redis 8 and Valkey 9 in clusters with older members. */
 import { expect, it } from "vitest";
 import { LOG_VERSION } from "../../../src/base/log-version.ts";
-import { RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { Harness } from "../store/harness.ts";
 import { Cluster } from "../strict/cluster-under-test.ts";
 import { Member } from "../strict/machine-under-test.ts";
@@ -40,11 +39,10 @@ it.each([LOG_VERSION.offlineDevices, LOG_VERSION.jsonAndSearch])(
   },
 );
 
-it.each([...OPTIONS, ...COMMANDS])("%s is refused before ring format 3", (line) => {
+it.each([...OPTIONS, ...COMMANDS])("%s is refused in ring format 1", (line) => {
   const harness = new Harness({ tombstones: true });
-  harness.store.useRingFormat(RING_FORMAT.allTypes);
   const words = line.split(" ");
-  expect(harness.raw(...words)).toMatch(/^-ERR a ring has no [A-Z]+ (option|command) .* format 3/);
-  harness.store.useRingFormat(RING_FORMAT.jsonAndSearch);
+  expect(harness.raw(...words)).toMatch(/^-ERR a ring has no .* format 8/);
+  harness.store.useRingFormat();
   expect(harness.raw(...words)).not.toContain("ring format");
 });

@@ -1,7 +1,6 @@
-/** The options that need log version 5 or ring format 4, in clusters with older members. */
+/** The options that need log version 5 or the latest ring format. */
 import { expect, it } from "vitest";
 import { LOG_VERSION } from "../../../src/base/log-version.ts";
-import { RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { Harness } from "../store/harness.ts";
 import { Member } from "../strict/machine-under-test.ts";
 
@@ -18,12 +17,11 @@ it.each(OPTIONS)("%s fails before log version 5 as in older releases", (line, er
   expect(member.switchTo(LOG_VERSION.trimPolicies).run(line)).not.toContain(error);
 });
 
-it.each(OPTIONS)("%s is refused before ring format 4", (line) => {
+it.each(OPTIONS)("%s is refused in ring format 1", (line) => {
   const harness = new Harness({ tombstones: true });
-  harness.store.useRingFormat(RING_FORMAT.jsonAndSearch);
   const words = line.split(" ");
-  expect(harness.raw(...words)).toMatch(/^-ERR a ring has no [A-Z ]+ option .* format 4/);
-  harness.store.useRingFormat(RING_FORMAT.orderedWrites);
+  expect(harness.raw(...words)).toMatch(/^-ERR a ring has no .* format 8/);
+  harness.store.useRingFormat();
   expect(harness.raw(...words)).not.toContain("ring format");
 });
 

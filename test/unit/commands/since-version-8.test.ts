@@ -1,7 +1,7 @@
 /** The commands and options from Redis 8.8 in clusters with older members, and in dumps. */
 import { expect, it } from "vitest";
 import { LOG_VERSION } from "../../../src/base/log-version.ts";
-import { RING_FORMAT } from "../../../src/base/ring-format.ts";
+import { LATEST_RING_FORMAT, RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { redisValues } from "../../../src/rdb/redis-values.ts";
 import { Harness } from "../store/harness.ts";
 import { Member } from "../strict/machine-under-test.ts";
@@ -33,7 +33,7 @@ function olderMember(): Member {
 
 function harnessOf(ringFormat: number | undefined) {
   const harness = new Harness({ tombstones: ringFormat !== undefined });
-  if (ringFormat !== undefined) harness.store.useRingFormat(ringFormat);
+  if (ringFormat === LATEST_RING_FORMAT) harness.store.useRingFormat();
   harness.store.valueFormat = redisValues;
   const run = (line: string) => harness.raw(...line.split(" "));
   for (const line of SETUP) run(line);
@@ -54,14 +54,14 @@ it("the highest delivery count is reported as it is stored before log version 8"
   expect(member.run("XPENDING s g - + 1")).toContain(":9223372036854775807\r");
 });
 
-it.each([...Object.keys(OPTIONS), ...COMMANDS])("%s is refused before ring format 7", (line) => {
-  const { harness, run } = harnessOf(RING_FORMAT.bloomFilters - 1);
-  expect(run(line)).toMatch(/^-ERR a ring has no [A-Z]+ (option|command) .* format 7/);
-  harness.store.useRingFormat(RING_FORMAT.bloomFilters);
+it.each([...Object.keys(OPTIONS), ...COMMANDS])("%s is refused in ring format 1", (line) => {
+  const { harness, run } = harnessOf(RING_FORMAT.initial);
+  expect(run(line)).toMatch(/^-ERR a ring has no .* format 8/);
+  harness.store.useRingFormat();
   expect(run(line)).not.toContain("ring format");
 });
 
-it.each([undefined, RING_FORMAT.bloomFilters])(
+it.each([undefined, LATEST_RING_FORMAT])(
   "copies preserve released entries and their order (ring format %s)",
   (format) => {
     const { harness, run } = harnessOf(format);

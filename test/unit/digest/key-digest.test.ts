@@ -1,7 +1,6 @@
 /** The digest of a stored value, of its RDB encoding and of its copies must be equal. */
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
-import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { DigestBuilder } from "../../../src/digest/digest-builder.ts";
 import { decodeDigest, isSameKey } from "../../../src/digest/key-digest.ts";
 import { digestNow, KeyDigester } from "../../../src/digest/stored-digest.ts";
@@ -16,7 +15,7 @@ import { fillAllTypes, LATER, run } from "./values.ts";
 
 function newHarness(types: boolean): Harness {
   const harness = new Harness({ types });
-  harness.store.useRingFormat(LATEST_RING_FORMAT);
+  harness.store.useRingFormat();
   harness.store.valueFormat = redisValues;
   return harness;
 }

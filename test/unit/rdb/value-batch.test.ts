@@ -3,7 +3,6 @@ import { describe, expect, it } from "vitest";
 import { MemoryFile } from "../../../src/backup/rdb/memory-file.ts";
 import { RdbWriter } from "../../../src/backup/rdb/rdb-writer.ts";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
-import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { Crc64 } from "../../../src/rdb/crc64.ts";
 import { withBatches } from "../../../src/rdb/dump-batches.ts";
 import { sealPayload } from "../../../src/rdb/payload.ts";
@@ -152,7 +151,7 @@ describe.each([
 ])("MDUMP on %s", (_, types) => {
   const newHarness = () => {
     const harness = new Harness({ types });
-    harness.store.useRingFormat(LATEST_RING_FORMAT);
+    harness.store.useRingFormat();
     return harness;
   };
   const expectSameReply = (harness: Harness, keys: readonly string[]) => {

@@ -83,10 +83,12 @@ export class SimulatedRing {
     return this.cluster.nodes;
   }
 
-  /** Waits until all members are connected, have caught up and have all data types. */
+  /** Waits until all members are connected, have caught up, and have switched formats unless they postpone. */
   async whole(): Promise<void> {
     const isReady = ({ served }: SimNode) =>
-      served!.node.store.hasAllTypes && !served!.node.ring!.isCatchingUp;
+      (served!.node.store.hasAllTypes ||
+        served!.node.settings.get("formatUpgrade") === "postpone") &&
+      !served!.node.ring!.isCatchingUp;
     await this.until(() => this.cluster.isWhole && this.nodes.every(isReady));
     await this.settle();
   }

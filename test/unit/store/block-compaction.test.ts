@@ -1,7 +1,6 @@
 // Compaction of the blocks of collections: it frees sparse pages, and no command can notice it.
 import { describe, expect, test } from "vitest";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
-import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { Elements } from "../../../src/store/elements.ts";
 import { IdleWork } from "../../../src/store/idle-work.ts";
 import { HeldElements, TELL, tellSome } from "../../../src/store/slices/held-elements.ts";
@@ -19,7 +18,7 @@ const text = (index: number, bytes: number) => `${index}:`.padEnd(bytes, ".");
 const heldBytes = ({ store }: Harness) => store.kernel.heldBytes();
 
 function withAllTypes(harness: Harness): Harness {
-  if (harness.store.hasRingKernel) harness.store.useRingFormat(LATEST_RING_FORMAT);
+  if (harness.store.hasRingKernel) harness.store.useRingFormat();
   return harness;
 }
 

@@ -1,6 +1,5 @@
 // A cache stays within its memory budget, and keeps accepting writes, while its values change in size.
 import { describe, expect, test } from "vitest";
-import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { breadth } from "../../breadth.ts";
 import { type Argument, Harness, type HarnessOptions } from "./harness.ts";
 
@@ -18,7 +17,7 @@ class Cache extends Harness {
 
   constructor(options: HarnessOptions) {
     super({ maxMemoryPolicy: "allkeys-random", ...options });
-    if (this.store.hasRingKernel) this.store.useRingFormat(LATEST_RING_FORMAT);
+    if (this.store.hasRingKernel) this.store.useRingFormat();
   }
 
   /** Writes new keys of one shape, with `totalBytes` together. No write may fail. */

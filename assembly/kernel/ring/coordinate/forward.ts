@@ -43,15 +43,10 @@ const NO_GROUP: u32 = u32.MAX_VALUE;
 const SEVERAL_GROUPS: u32 = 1 << 31;
 
 let hasRunCommands: bool = false;
-let hasScriptsAndWatch: bool = false;
 
-/**
- * Sets whether runs may contain the commands of run-commands.ts, which executors of 0.3.0 return, and
- * whether that includes scripts and watched transactions, which executors of 0.4.0 do not know.
- */
-export function allowRunCommands(allows: bool, withScriptsAndWatch: bool): void {
+/** Sets whether runs may contain the commands of run-commands.ts. They may not in ring format 1. */
+export function allowRunCommands(allows: bool): void {
   hasRunCommands = allows;
-  hasScriptsAndWatch = withScriptsAndWatch;
 }
 
 function hasGateFlag(flag: u32): bool {
@@ -63,7 +58,7 @@ function hasGateFlag(flag: u32): bool {
  * if the command must go through the host.
  */
 function groupOfCommand(command: u32, argv: u32, argc: u32): u32 {
-  // Executors of 0.3.0 return an expiry that has an option.
+  // In ring format 1, the host handles an expiry that has an option.
   if (!hasRunCommands && argc == 4 && (command == EXPIRE || command == PEXPIRE || command == EXPIREAT)) return NO_GROUP;
   let group = NO_GROUP;
   const first = firstKey(command);
@@ -90,7 +85,7 @@ function isAllowed(command: u32): bool {
   if (command >= FIRST_SCRIPT) {
     // A run that is split would not count the errors of the scripts that an executor returns.
     const isByKey = (connectionFlags(client) & CONNECTION_ORDERED_BY_KEY) != 0;
-    if (!hasScriptsAndWatch || isByKey || hasGateFlag(GATE_HOST_SCRIPTS)) return false;
+    if (!hasRunCommands || isByKey || hasGateFlag(GATE_HOST_SCRIPTS)) return false;
   }
   if (command >= FIRST_ORDINARY && hasGateFlag(GATE_HOST_JSON) && isJsonCommand()) return false;
   if (!(connectionFlags(client) & CONNECTION_RESTRICTED)) return true;
@@ -120,7 +115,7 @@ let transactionEnd: u32 = 0;
 /** Like groupOfCommand(), for the transaction whose MULTI readCommand() has returned. */
 function groupOfTransaction(end: u32): u32 {
   const isWatched = hasGateFlag(GATE_WATCHING);
-  if (isWatched && !hasScriptsAndWatch) return NO_GROUP;
+  if (isWatched && !hasRunCommands) return NO_GROUP;
   const body = commandEnd;
   let group = NO_GROUP;
   let scripts: u32 = 0;

@@ -72,11 +72,7 @@ export function defineRunCommands(store: EmbeddedStore): readonly string[] {
     const entry = [name.length, ...fieldsOf(name, byName.get(name)), ...fromLatin1(name)];
     kernel.defineRunCommand(number, store.place(Uint8Array.from(entry)).pointer);
   }
-  const followFormat = () =>
-    kernel.allowRunCommands(
-      store.ringFormat >= RING_FORMAT.datacenters,
-      store.ringFormat >= RING_FORMAT.smallMessages,
-    );
+  const followFormat = () => kernel.allowRunCommands(store.hasAllTypes);
   followFormat();
   store.onRingFormat(followFormat);
   return numbered;

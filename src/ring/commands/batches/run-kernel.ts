@@ -5,7 +5,7 @@ import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 
 export interface RunKernelExports {
   /** Sets whether runs may contain the commands of run-commands.ts, and scripts and WATCH too. */
-  allowRunCommands(allows: boolean, withScriptsAndWatch: boolean): void;
+  allowRunCommands(allows: boolean): void;
   /** Defines one of those commands, by copying its entry in the kernel's table. */
   defineRunCommand(number: number, entry: number): void;
   /** Sets whether the kernel leaves the writes that it does not forward to the host. */

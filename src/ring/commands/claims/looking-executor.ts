@@ -3,7 +3,6 @@
 // once the cluster has switched to the current format.
 
 import { FRAME_AT } from "../../../base/layouts/frames.ts";
-import { RING_FORMAT } from "../../../base/ring-format.ts";
 import { FRAME } from "../../../link/frame.ts";
 import { executorOrder } from "../../placement/executors.ts";
 import {
@@ -143,7 +142,7 @@ export class LookingExecutor {
       const set = this.#currentSet(keys, reach.set);
       const header = { ballot: NO_BALLOT, since: nextStamp(store, runtime.now()) };
       const { result, sent, slices } = this.#commit({ set, level, deadline }, header, () =>
-        this.#withSeparateExpiry(RING_FORMAT.orderedWrites, work),
+        this.#withSeparateExpiry(work),
       );
       const { quorums } = sent;
       await this.claims.track(Promise.all(slices === undefined ? quorums : [...quorums, slices]));
@@ -187,8 +186,7 @@ export class LookingExecutor {
       const { result, sent, slices } = this.#commit(
         { set, level, deadline },
         { ballot: claim.ballot, since },
-        () =>
-          this.#belowLimit(limit, () => this.#withSeparateExpiry(RING_FORMAT.datacenters, work)),
+        () => this.#belowLimit(limit, () => this.#withSeparateExpiry(work)),
       );
       // No later BATCH may have the same stamp, because the stamp identifies it in a receipt.
       if (sent !== NOTHING_SENT || slices !== undefined) store.kernel.observeStamp(since + 1n);
@@ -243,12 +241,12 @@ export class LookingExecutor {
 
   /**
    * Runs work in which a change of an expiry does not give the value a new stamp, provided that the
-   * ring has reached `format`. Writes at DC_ONE and in other datacenters bypass this executor, so a new
+   * ring has left format 1. Writes at DC_ONE and in other datacenters bypass this executor, so a new
    * stamp would bring back what they have replaced.
    */
-  #withSeparateExpiry<T>(format: number, work: () => T): T {
+  #withSeparateExpiry<T>(work: () => T): T {
     const { port, store } = this.#context;
-    const isSeparate = store.ringFormat >= format && port.topology.members.length > 1;
+    const isSeparate = store.hasAllTypes && port.topology.members.length > 1;
     store.kernel.setSeparateExpiry(isSeparate ? 1 : 0);
     try {
       return work();

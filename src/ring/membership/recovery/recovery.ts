@@ -3,7 +3,7 @@
  * topology document, and each repetition of the request takes the steps that remain. Any survivor
  * can therefore continue an interrupted recovery.
  */
-import { RING_FORMAT } from "../../../base/ring-format.ts";
+import { LATEST_RING_FORMAT } from "../../../base/ring-format.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { isPiloted, memberNoun, type StoredRecovery, type TopologyDocument } from "../document.ts";
 import { changeText, refused } from "../edits.ts";
@@ -91,11 +91,11 @@ export class Recovery {
       replacements,
       survivors,
     });
-    const pending = pendingFormat(RING_FORMAT.datacenters);
+    const pending = pendingFormat();
     if (plan.forcedBy === undefined) memberRequests.validate(changeOf(plan));
     else if (pending !== undefined) {
       throw refused(
-        `${plan.forcedBy}, and a forced recovery needs ring format ${RING_FORMAT.datacenters}; nothing was changed. ${pending}`,
+        `${plan.forcedBy}, and a forced recovery needs ring format ${LATEST_RING_FORMAT}; nothing was changed. ${pending}`,
       );
     }
     return plan;

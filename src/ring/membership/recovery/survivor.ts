@@ -70,7 +70,7 @@ export class OwnRecovery {
   }
 }
 
-/** Collects the reports of members. Those that are down or run an older release are `silent`. */
+/** Collects the reports of members. Those that are down are `silent`. */
 export async function surveyMembers(keeper: DecidingKeeper, members: readonly DocumentMember[]) {
   const reports = (await Promise.all(
     members.map(({ index }) => keeper.ask(index, { type: "recovery-report" })),

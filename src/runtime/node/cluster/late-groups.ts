@@ -56,9 +56,6 @@ export class LateGroups implements GroupsOfNode {
       get unavailableReason() {
         return machines?.unavailableReason;
       },
-      get hindrance() {
-        return machines?.unavailableReason;
-      },
       open: async (...wanted) => (await begin()).open(...wanted),
     };
   }

@@ -3,7 +3,6 @@
 import { describe, expect, it } from "vitest";
 import { FieldWriter } from "../../../../src/base/fields.ts";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
-import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { executedFrames, NO_BALLOT } from "../../../../src/ring/quorum/executed-frames.ts";
 import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
@@ -185,8 +184,8 @@ describe("a change of expiry crosses to another datacenter without the value", (
     expectEqualRecords();
   });
 
-  it("but not in ring format 5", async () => {
-    const cluster = await start({}, { ringFormat: RING_FORMAT.datacenters });
+  it("but not in ring format 1", async () => {
+    const cluster = await start({ formatUpgrade: "postpone" });
     const { forAllKeys, bytesPerKey } = cluster;
     await bytesPerKey(() => forAllKeys(`SET K ${VALUE}`));
     expect(await bytesPerKey(() => forAllKeys("EXPIRE K 600"))).toBeGreaterThan(4000);

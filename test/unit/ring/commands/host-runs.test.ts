@@ -81,8 +81,8 @@ describe("single requests", () => {
     ["with keyspace notifications", ["CONFIG", "SET", "notify-keyspace-events", "KEA"]],
   ];
 
-  async function singleRequests(setup: Command, options?: RingOptions): Promise<string[]> {
-    const { nodes, ask, world } = await startSix(options);
+  async function singleRequests(setup: Command): Promise<string[]> {
+    const { nodes, ask, world } = await startSix();
     await ask(nodes[0], ["FUNCTION", "LOAD", LIBRARY]);
     await world.advance(100);
     const listed = watchSingleRequests();
@@ -99,10 +99,12 @@ describe("single requests", () => {
     expect(await singleRequests(setup)).toEqual([]);
   });
 
-  it("are still used in ring format 3", async () => {
-    expect(await singleRequests(["PING"], { ringFormat: 3 })).toEqual(
-      expect.arrayContaining(["write", "transaction", "versions"]),
-    );
+  it("are still used in ring format 1", async () => {
+    const { nodes, ask } = await startSix({ settings: { formatUpgrade: "postpone" } });
+    const listed = watchSingleRequests();
+    const commands = [["EVAL", INCR, "1", "n"], ["WATCH", "n"], ["MULTI"], ["INCR", "n"], ["EXEC"]];
+    for (const node of nodes) await ask(node, ...commands);
+    expect(listed()).toEqual(expect.arrayContaining(["write", "transaction", "versions"]));
   });
 });
 

@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { runKernelOf } from "../../../../src/ring/commands/batches/run-kernel.ts";
 import { Scripts } from "../../../../src/scripts/scripts.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { recordStamp } from "../../../../src/store/replication/record-frames.ts";
@@ -15,6 +16,7 @@ const error = (pattern: RegExp) => ({ error: expect.stringMatching(pattern) });
 const hostCommands = ({ served }: SimNode) => served!.dispatcher.statistics.hostCommands.total;
 const digestOf = (script: string) => createHash("sha1").update(script).digest("hex");
 
+const FORMAT_UPGRADES = ["auto", "postpone"] as const;
 const INCR = "return redis.call('INCR', KEYS[1])";
 const GET = "return redis.call('GET', KEYS[1])";
 const UNDECLARED = "redis.call('INCR', KEYS[1]) return redis.call('INCR', 'other')";
@@ -45,9 +47,10 @@ const countsIn = (info: unknown) =>
     .map((line) => line.replace(/usec.*,rejected/, "rejected"))
     .sort();
 
-it("has the replies and statistics of ring format 5, which leaves these commands to the host", async () => {
-  const runIn = async (options: RingOptions) => {
-    const { ask, counting, executor, member, send, world } = await start(options);
+it("has the replies and statistics that these commands have on the host", async () => {
+  const runIn = async (usesRuns: boolean) => {
+    const { ask, counting, executor, member, send, world } = await start();
+    runKernelOf(member.served!.node.store).allowRunCommands(usesRuns);
     await ask(executor, ["FUNCTION", "LOAD", LIBRARY], ["SCRIPT", "LOAD", GET]);
     await world.advance(100);
     const scripts = await counting(
@@ -76,7 +79,7 @@ it("has the replies and statistics of ring format 5, which leaves these commands
       seen: [scripts.replies, watched.replies, missing, countsIn(info), crossTag],
     };
   };
-  const [inRuns, onHost] = [await runIn({}), await runIn({ ringFormat: 5 })];
+  const [inRuns, onHost] = [await runIn(true), await runIn(false)];
   expect(inRuns.seen).toEqual(onHost.seen);
   expect(inRuns.seen[1]).toEqual([
     ...["OK", 7, "OK", "QUEUED", "QUEUED", null],
@@ -89,10 +92,10 @@ it("has the replies and statistics of ring format 5, which leaves these commands
   expect(onHost.onHost[0]).toBeGreaterThan(10);
 });
 
-it.each([5, 6])(
-  "caches a forwarded script on the client's member, in ring format %i",
-  async (ringFormat) => {
-    const { send } = await start({ ringFormat });
+it.each(FORMAT_UPGRADES)(
+  "caches a forwarded script on the client's member, with format-upgrade %s",
+  async (formatUpgrade) => {
+    const { send } = await start({ settings: { formatUpgrade } });
     const scripts = ["return 0", "return 1", "return 2", "return 3", "no Lua", "return 5"];
     const call = (name: string, index: number) => [name, scripts[index]!, "1", "n"];
     await send(["SET", "n", "*"], call("EVAL", 0));
@@ -181,10 +184,10 @@ describe("a script in a run", () => {
   });
 });
 
-it.each([3, 5, 6])(
-  "runs a script once if it returns an error, in ring format %i",
-  async (ringFormat) => {
-    const { send } = await start({ ringFormat });
+it.each(FORMAT_UPGRADES)(
+  "runs a script once if it returns an error, with format-upgrade %s",
+  async (formatUpgrade) => {
+    const { send } = await start({ settings: { formatUpgrade } });
     const evaluate = vi.spyOn(Scripts.prototype, "evaluate");
     onTestFinished(() => evaluate.mockRestore());
     const codes = ["BUSY", "LOADING", "TRYAGAIN", "NOSCRIPT", "NOPERM", "OOM", "MISCONF"];

@@ -61,10 +61,9 @@ export async function startRing({ latencyMs, path = CALM_PATH, ...options }: Rin
   const until = async (condition: () => boolean) => {
     if (!(await world.until(condition, LONG_MS))) expect.fail(`timed out: ${condition}`);
   };
-  const whole = () =>
-    until(
-      () => cluster.isWhole && cluster.nodes.every((node) => node.served!.node.store.hasAllTypes),
-    );
+  const hasFormat = ({ served }: SimNode) =>
+    served!.node.store.hasAllTypes || options.settings?.formatUpgrade === "postpone";
+  const whole = () => until(() => cluster.isWhole && cluster.nodes.every(hasFormat));
 
   /** Advances virtual time until the promise has settled. */
   async function finish<T>(promise: Promise<T>): Promise<T> {

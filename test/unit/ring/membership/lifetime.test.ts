@@ -1,7 +1,6 @@
 // A cluster that outlives its members: it grows, shrinks, and reuses addresses and indexes.
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
-import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import { encodeWrite } from "../../../../src/link/frame.ts";
 import { MAX_GONE, type TopologyDocument } from "../../../../src/ring/membership/document.ts";
 import { nextStep } from "../../../../src/ring/membership/edits.ts";
@@ -38,11 +37,11 @@ describe("racks", () => {
     expect(document.members.map(({ rack }) => rack).join()).toBe(racks);
   });
 
-  it.each([RING_FORMAT.orderedWrites, RING_FORMAT.datacenters])(
-    "keeps a write that the last of three racks had missed, in ring format %i",
-    async (ringFormat) => {
-      const settings = { ...QUORUM, repairIntervalMs: 0 };
-      const ring = await SimulatedRing.start(THREE, settings, { ringFormat });
+  it.each(["auto", "postpone"] as const)(
+    "keeps a write that the last of three racks had missed, with format-upgrade %s",
+    async (formatUpgrade) => {
+      const settings = { ...QUORUM, repairIntervalMs: 0, formatUpgrade };
+      const ring = await SimulatedRing.start(THREE, settings);
       const [last, ...holders] = ring.nodes;
       await ring.settle(10_000);
       // The write is older than anything that a member copies after it has lost a link.

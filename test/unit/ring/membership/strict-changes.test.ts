@@ -1,6 +1,5 @@
 // Cancelled changes, lost shards and advice to operators in a cluster with strict databases.
 import { describe, expect, it } from "vitest";
-import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import { statusText } from "../../../../src/cli/status/status.ts";
 import type { Ring } from "../../../../src/ring/ring.ts";
 import { PEER_PORT, type SimNode } from "../../../../src/sim/cluster.ts";
@@ -23,7 +22,7 @@ describe("cancelling a replacement", () => {
       Object.defineProperty(keeper.copies, "isDone", { value: false });
     },
   };
-  const OLD_FORMAT = { sabotage, ringFormat: RING_FORMAT.orderedWrites };
+  const FORMAT_1 = { ...SLOW_RAFT, formatUpgrade: "postpone" } as const;
 
   /** Begins to replace the last `count` members with members that never finish their copy. */
   async function stall(ring: SimulatedRing, count: number): Promise<SimNode[]> {
@@ -49,7 +48,7 @@ describe("cancelling a replacement", () => {
   it.each([
     ["two voters of a shard", THREE, 2, SHARDED, { sabotage }],
     ["the only voter of a shard", SIX.slice(0, 2), 1, SHARDED, { sabotage }],
-    ["one of three voters in an older ring format", THREE, 1, SLOW_RAFT, OLD_FORMAT],
+    ["one of three voters in ring format 1", THREE, 1, FORMAT_1, { sabotage }],
   ])("keeps the majority: %s", async (_, shape, count, settings, facts) => {
     const ring = await strictRing(shape, settings, facts);
     const heirs = await stall(ring, count);
@@ -59,8 +58,8 @@ describe("cancelling a replacement", () => {
     expect(await run(ring, `GETSET ${HIGH} later`)).toBe("value");
   });
 
-  it("is refused if an older ring format has moved the majority", async () => {
-    const ring = await strictRing(THREE, SLOW_RAFT, OLD_FORMAT);
+  it("is refused if the majority has moved, as it does in ring format 1", async () => {
+    const ring = await strictRing(THREE, FORMAT_1, { sabotage });
     await stall(ring, 2);
     await expect(cancel(ring)).rejects.toThrow("group strict, which would lose its majority");
     expect(await run(ring, `GETSET ${HIGH} later`)).toBe("value");

@@ -1,7 +1,8 @@
 // Tests transactions and scripts that meet a membership change, a full executor or a paused executor.
 import { describe, expect, it, vi } from "vitest";
-import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
+import type { NodeSabotage } from "../../../../src/sim/cluster-facts.ts";
 import { newMemberAt } from "../../../../src/sim/faults/changes.ts";
+import { UNORDERED_WRITES } from "../../../sim/unordered-writes.ts";
 import { type RuleClient, RuleRing, type Told } from "./ring-under-rule.ts";
 
 describe("a transaction during a join", () => {
@@ -96,11 +97,11 @@ describe("a script whose executor pauses between the look and the run", () => {
 redis.call('SET', KEYS[1], old .. '+script') return old`;
 
   /** Returns the final values of the key after a SET during the pause, for several seeds. */
-  async function finalValues(pauseMs: number, ringFormat?: number): Promise<Told[]> {
+  async function finalValues(pauseMs: number, sabotage?: NodeSabotage): Promise<Told[]> {
     const values: Told[] = [];
     // The seed decides whether the executor reads the look's answer or the SET first when it resumes.
     for (const seed of "abcdef") {
-      const ring = await RuleRing.whole({ ringFormat }, seed);
+      const ring = await RuleRing.whole({ sabotage }, seed);
       const [scripter, writer] = [await ring.client(1), await ring.client(2)];
       await scripter.ask("EVAL", "return redis.call('SET', KEYS[1], 'old')", "1", "key");
       const script = scripter.send("EVAL", EXTEND, "1", "key");
@@ -122,6 +123,6 @@ redis.call('SET', KEYS[1], old .. '+script') return old`;
   });
 
   it("undoes the SET in a ring without ordered writes", async () => {
-    expect(await finalValues(150, RING_FORMAT.jsonAndSearch)).toContain("old+script");
+    expect(await finalValues(150, UNORDERED_WRITES)).toContain("old+script");
   });
 });

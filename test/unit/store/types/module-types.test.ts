@@ -1,6 +1,5 @@
 /** Tests JSON documents and suggestion dictionaries as keys: in a table, on disk and on replicas. */
 import { describe, expect, it } from "vitest";
-import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import { requireTypeOf } from "../../../../src/native-snapshot/needed-formats.ts";
 import { checkRecord } from "../../../../src/native-snapshot/snapshot-body.ts";
 import { elementFrame } from "../../../../src/store/replication/record-frames.ts";
@@ -158,10 +157,9 @@ describe("the record of a document in a snapshot", () => {
 
   it("is refused, like the commands, until the cluster has switched", () => {
     const ring = new Harness({ types: false });
-    ring.store.useRingFormat(RING_FORMAT.allTypes);
     expect(ring.run("sadd", "set", "a")).toBe(1);
-    expect(ring.raw("json.set", "k", "$", "1")).toMatch(/no JSON documents until .* format 3/);
-    expect(() => requireTypeOf(ring.store, plainRecord())).toThrow(/JSON .* ring format 3/);
+    expect(ring.raw("json.set", "k", "$", "1")).toMatch(/no JSON documents until .* format 8/);
+    expect(() => requireTypeOf(ring.store, plainRecord())).toThrow(/JSON .* ring format 8/);
     const { store } = new Harness();
     store.logVersion = 3;
     expect(() => requireTypeOf(store, plainRecord())).toThrow(/need log version 4/);

@@ -1,7 +1,6 @@
 /** Tests DUMP and RESTORE of module types, in each encoding of RedisJSON and RediSearch. */
 import { expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
-import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import { sealPayload } from "../../../../src/rdb/payload.ts";
 import { RdbOutput } from "../../../../src/rdb/rdb-output.ts";
 import { redisValues } from "../../../../src/rdb/redis-values.ts";
@@ -100,11 +99,10 @@ it("a damaged value is refused, or restored as valid JSON", () => {
   }
 });
 
-it("RESTORE stores no document while a member may run an older release", () => {
+it("RESTORE stores no document in ring format 1 or log version 3", () => {
   const payload = sealed(json(3, "05 c0 11"));
   const [ring, strict] = [open(false), open()];
-  ring.store.useRingFormat(RING_FORMAT.allTypes);
-  expect(ring.raw("restore", "k", 0, payload)).toMatch(/no JSON documents until .* format 3/);
+  expect(ring.raw("restore", "k", 0, payload)).toMatch(/no JSON documents until .* format 8/);
   strict.store.logVersion = 3;
   expect(strict.raw("restore", "k", 0, payload)).toBe(
     "-ERR Bad data format: the value belongs to a module of Redis; nothing was changed\r\n",
