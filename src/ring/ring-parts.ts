@@ -16,6 +16,7 @@ import type { Persistence } from "../store/persistence.ts";
 import type { PeerAddress, Transport } from "../transport/transport.ts";
 import type { RecordPages } from "./catch-up/copies.ts";
 import type { Votes } from "./membership/ballots.ts";
+import type { AddressSearch } from "./membership/member-search.ts";
 import type { PersistedTopology } from "./membership/persisted.ts";
 import type { OldDirectory } from "./old-directories/decision.ts";
 import type { StoredFormat } from "./peers/format-switch.ts";
@@ -85,13 +86,6 @@ export interface RingParts {
   readonly onOldDirectory?: ((verdict: OldDirectory) => void) | undefined;
   /** The backend that holds the keys instead of the store. */
   readonly server?: KeyServer | undefined;
-}
-
-/** The configured addresses at which a restarted member looks for members that it cannot reach. */
-export interface AddressSearch {
-  readonly addresses: readonly PeerAddress[];
-  /** True if the stored addresses are probably wrong, so that the search starts at once. */
-  readonly hasMoved: boolean;
 }
 
 /** The state with which a member resumes after a restart. */

@@ -24,7 +24,6 @@ import type {
 } from "../engine/transaction.ts";
 import type { LinkHub } from "../link/hub.ts";
 import type { AntiEntropy } from "../ring/anti-entropy/anti-entropy.ts";
-import type { TombstoneReport } from "../ring/anti-entropy/retention.ts";
 import { runBlocking } from "../ring/blocking/blocked-client.ts";
 import { type BlockingCommand, readBlocking } from "../ring/blocking/blocking-command.ts";
 import { ServedKeys } from "../ring/blocking/served-keys.ts";
@@ -55,6 +54,7 @@ import {
   type VotedRecordParts,
   type VotingRing,
 } from "../ring/replicated-metadata/voted-record.ts";
+import type { TombstoneReport } from "../ring/report/view.ts";
 import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";
 import type { RingSearch } from "../ring/search/ring-search.ts";

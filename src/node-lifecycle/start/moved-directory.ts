@@ -9,11 +9,11 @@ import { addressKey, formatHostPort, type HostPort, isAnywhere } from "../../bas
 import { asFormer, isFormer } from "../../link/former-address.ts";
 import type { HelloFacts } from "../../link/link.ts";
 import { readDocument } from "../../ring/membership/document.ts";
+import type { AddressSearch } from "../../ring/membership/member-search.ts";
 import { memberIn } from "../../ring/membership/peer-survey.ts";
 import { keepTopology, type PersistedTopology } from "../../ring/membership/persisted.ts";
 import { readAddresses } from "../../ring/peers/persisted-records.ts";
 import { buildTopology } from "../../ring/placement/topology.ts";
-import type { AddressSearch } from "../../ring/ring-parts.ts";
 import type { MeetClusterParts } from "./meet-parts.ts";
 import { forgetAddresses, surveyOnce } from "./meet-peers.ts";
 

@@ -15,6 +15,7 @@ import { oldestOf } from "../catch-up/oldest.ts";
 import { memberName } from "../placement/member.ts";
 import type { Range } from "../placement/ranges.ts";
 import type { Member } from "../placement/topology.ts";
+import type { TombstoneReport } from "../report/view.ts";
 import { nextStamp, observeStamp } from "../stamps/stamp-limit.ts";
 import { Deliveries, type DeliveriesParts } from "./deliveries.ts";
 import { MemoryTrend } from "./memory-trend.ts";
@@ -23,18 +24,6 @@ import type { TableRecords } from "./table-records.ts";
 export interface RetentionParts extends DeliveriesParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly log: Logger;
-}
-
-/** The tombstones of this node. */
-export interface TombstoneReport {
-  readonly keys: number;
-  readonly elements: number;
-  /** How long freeing has been overdue in the slowest range, in ms. 0 if it is on schedule. */
-  readonly overdueMs: number;
-  /** The replicas that are down or fenced, and therefore prevent freeing. */
-  readonly waitingFor: readonly Member[];
-  /** The estimated time until the memory limit is reached, in ms, if tombstones pile up for them. */
-  readonly fullInMs?: number | undefined;
 }
 
 /** The interval between two checks, as a share of `repairSettleMs`. */

@@ -4,19 +4,30 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { DirectoryWatch } from "../../group/links/links.ts";
 import type { LinkRequests } from "../../link/requests.ts";
 import type { Persistence } from "../../store/persistence.ts";
-import type { Peers } from "../peers/peers.ts";
+import type { Peer, Peers } from "../peers/peers.ts";
 import type { Placement } from "../placement/placement.ts";
 import type { Member, ReplicaSet, Topology } from "../placement/topology.ts";
-import type { Outboxes } from "../quorum/outboxes.ts";
 import type { Votes } from "./ballots.ts";
 import type { TopologyChange, TopologyDocument } from "./document.ts";
 import type { HeldData } from "./forecast.ts";
 import type { ForeignRecords } from "./foreign.ts";
 import type { Progress, TopologyMessage } from "./messages.ts";
-import type { MovingCopies } from "./moving.ts";
 import type { PersistedTopology } from "./persisted.ts";
 import type { JoinOptions } from "./plans.ts";
 import type { SharedSettings } from "./shared-settings.ts";
+
+/** The copying of the data that a membership change assigns to this node. */
+export interface CopyProgress {
+  /** True if this node has all the data assigned to it. */
+  readonly isDone: boolean;
+  /** The estimated remaining time, in ms. Undefined if there is no estimate. */
+  readonly leftMs: number | undefined;
+  /** The number of records received for the current change. */
+  readonly records: number;
+  /** True if this node has copied the ranges that it gains. */
+  readonly hasNewRanges: boolean;
+  tick(): void;
+}
 
 export interface TopologyKeeperParts {
   readonly ring: {
@@ -31,13 +42,13 @@ export interface TopologyKeeperParts {
   readonly log: Logger;
   readonly peers: Peers;
   readonly requests: LinkRequests;
-  readonly outboxes: Outboxes;
+  readonly outboxes: { flush(peer: Peer): void };
   readonly readiness: { isDatacenterClosing: boolean; publish(): void };
   /** The topology that the previous process persisted. */
   readonly persisted: PersistedTopology | undefined;
   readonly votes: Votes | undefined;
   readonly persistence: Persistence | undefined;
-  readonly copies: () => MovingCopies;
+  readonly copies: () => CopyProgress;
   readonly foreign: ForeignRecords;
   /**
    * Returns the reason why membership changes are unavailable, or undefined if they are available.

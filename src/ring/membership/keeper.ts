@@ -17,6 +17,7 @@ import { holdsVotes, type StoredShard, type TopologyDocument } from "./document.
 import { changeText, firstDocuments, nextStep, withoutChange } from "./edits.ts";
 import { Followers } from "./following.ts";
 import { isSameRing } from "./from-document.ts";
+import type { CopyProgress } from "./keeper-parts.ts";
 import {
   type ChangeUnderWay,
   type DecidingKeeper,
@@ -27,7 +28,6 @@ import { LastWrites } from "./last-writes.ts";
 import { MemberRequests } from "./member-requests.ts";
 import type { Progress, TopologyMessage } from "./messages.ts";
 import { type SpokenForKeeper, TopologyMessenger } from "./messenger.ts";
-import type { MovingCopies } from "./moving.ts";
 import { keepTopology } from "./persisted.ts";
 import { oldestLinkedVersion } from "./recovery/forced-document.ts";
 import { Recovery } from "./recovery/recovery.ts";
@@ -249,7 +249,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   readonly toldBy = (member: Member): Progress | undefined => this.messenger.others.toldBy(member);
 
   /** The range copies that this node makes for a change. */
-  get copies(): MovingCopies {
+  get copies(): CopyProgress {
     return this.#parts.copies();
   }
 

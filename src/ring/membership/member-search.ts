@@ -5,10 +5,17 @@
 import { addressKey, type HostPort } from "../../base/host-port.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { addressIn } from "../../link/second-process.ts";
+import type { PeerAddress } from "../../transport/transport.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Member, Topology } from "../placement/topology.ts";
-import type { AddressSearch } from "../ring-parts.ts";
 import { memberIn, type PeerSurvey } from "./peer-survey.ts";
+
+/** The configured addresses at which a restarted member looks for members that it cannot reach. */
+export interface AddressSearch {
+  readonly addresses: readonly PeerAddress[];
+  /** True if the stored addresses are probably wrong, so that the search starts at once. */
+  readonly hasMoved: boolean;
+}
 
 export interface MemberSearchParts extends AddressSearch {
   readonly runtime: Runtime;
