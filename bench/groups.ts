@@ -28,7 +28,7 @@ const SINGLES = 2000;
 /** Maximum latency of a write, relative to an empty request that makes the same round trip. */
 const GOAL_OVER_REQUEST = 3;
 /**
- * The request kind for Raft groups (REQUEST_KIND in src/ring/ring-api.ts). An empty request is
+ * The request kind for Raft groups (REQUEST_KIND in src/cluster/ring-api.ts). An empty request is
  * answered immediately.
  */
 const GROUP_REQUEST = 11;

@@ -9,10 +9,10 @@ import { addressKey, formatHostPort, type HostPort } from "../base/host-port.ts"
 import type { Timer } from "../base/runtime.ts";
 import { Settings } from "../base/settings/settings.ts";
 import { sleep } from "../base/sleep.ts";
+import type { TopologyDocument } from "../cluster/membership/document.ts";
+import type { Joined } from "../cluster/membership/joiner.ts";
+import { sharedAmong } from "../cluster/membership/shared-settings.ts";
 import { asFormer, isFormer } from "../link/former-address.ts";
-import type { TopologyDocument } from "../ring/membership/document.ts";
-import type { Joined } from "../ring/membership/joiner.ts";
-import { sharedAmong } from "../ring/membership/shared-settings.ts";
 import { Bootstrapper, newCluster } from "./bootstrap.ts";
 import { Discovery } from "./discovery.ts";
 import { type InstanceHealth, readHealth, serveHealth } from "./health.ts";

@@ -1,10 +1,10 @@
 /** The health of the cluster as an instance reports it. A standby asks an owner. */
 import { messageOf } from "../base/errors.ts";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
+import { encodeMessage } from "../cluster/membership/messages.ts";
+import { unknownTolerance } from "../cluster/report/tolerance.ts";
 import { type ClusterHealth, summarized } from "../health/status.ts";
 import { parseObject } from "../link/host-frame.ts";
-import { encodeMessage } from "../ring/membership/messages.ts";
-import { unknownTolerance } from "../ring/report/tolerance.ts";
 import { type InstanceLinks, sendMessage } from "./instance-links.ts";
 import type { InstanceState, Owner } from "./parts.ts";
 

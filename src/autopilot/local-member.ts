@@ -1,7 +1,7 @@
 /** One membership of an instance: it starts a node, runs it, and removes it when it has left. */
 import { messageOf } from "../base/errors.ts";
-import type { TopologyDocument } from "../ring/membership/document.ts";
-import type { PersistedTopology } from "../ring/membership/persisted.ts";
+import type { TopologyDocument } from "../cluster/membership/document.ts";
+import type { PersistedTopology } from "../cluster/membership/persisted.ts";
 import { MemberLoop, type Observed } from "./member-loop.ts";
 import type { AutopilotParts, Owner, OwnerStart } from "./parts.ts";
 import type { MemberView } from "./report.ts";

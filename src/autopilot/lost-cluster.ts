@@ -3,7 +3,7 @@
  * still remembers the cluster would otherwise wait for it forever, and keep all others waiting.
  */
 import { addressKey } from "../base/host-port.ts";
-import type { TopologyDocument } from "../ring/membership/document.ts";
+import type { TopologyDocument } from "../cluster/membership/document.ts";
 import type { Report } from "./report.ts";
 
 /** How long the loss must be evident, in ms. The session of an earlier process ends in this time. */

@@ -6,16 +6,16 @@
 import { messageOf } from "../base/errors.ts";
 import { addressKey, formatHostPort } from "../base/host-port.ts";
 import { requiresAuth } from "../base/settings/requires-auth.ts";
-import type { ServedNode } from "../doors/served-node.ts";
-import { isFormer } from "../link/former-address.ts";
 import type {
   DocumentMember,
   TopologyChange,
   TopologyDocument,
-} from "../ring/membership/document.ts";
-import { sharedSettingsOf } from "../ring/membership/shared-settings.ts";
-import { isMajority } from "../ring/quorum/levels.ts";
-import { isDiskOutdone } from "../ring/report/tolerance.ts";
+} from "../cluster/membership/document.ts";
+import { sharedSettingsOf } from "../cluster/membership/shared-settings.ts";
+import { isMajority } from "../cluster/quorum/levels.ts";
+import { isDiskOutdone } from "../cluster/report/tolerance.ts";
+import type { ServedNode } from "../doors/served-node.ts";
+import { isFormer } from "../link/former-address.ts";
 import type { Ring } from "../ring/ring.ts";
 import { hasDiskFailure } from "../server/storage-faults.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";

@@ -4,9 +4,9 @@
  * as it does for its application. The session carries no report, so it is never part of a survey.
  */
 import type { Runtime } from "../base/runtime.ts";
+import { encodeMessage } from "../cluster/membership/messages.ts";
 import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
-import { encodeMessage } from "../ring/membership/messages.ts";
 import { EMBEDDED_ADDRESS } from "../transport/embedded-address.ts";
 import { pollUntil } from "./forwarding/poll-until.ts";
 import { Relay, type Route } from "./forwarding/relay.ts";

@@ -4,13 +4,13 @@ import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import { Settings } from "../base/settings/settings.ts";
+import { refusalOfRacks } from "../cluster/membership/eviction.ts";
+import type { Joined } from "../cluster/membership/joiner.ts";
+import type { PersistedTopology } from "../cluster/membership/persisted.ts";
+import type { ClusterOptions } from "../cluster/placement/cluster-options.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import type { LinkHubOptions } from "../link/hub-options.ts";
 import { modeOf } from "../node-lifecycle/start/new-cluster.ts";
-import { refusalOfRacks } from "../ring/membership/eviction.ts";
-import type { Joined } from "../ring/membership/joiner.ts";
-import type { PersistedTopology } from "../ring/membership/persisted.ts";
-import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import type { Transport } from "../transport/transport.ts";
 
 /** Says when instances that find no cluster may create one. With false, they never do. */

@@ -3,9 +3,9 @@
  * It is sent when a session opens, and whenever the state changes.
  */
 import type { HostPort } from "../base/host-port.ts";
+import { readDocument, type TopologyDocument } from "../cluster/membership/document.ts";
+import type { SharedSettings } from "../cluster/membership/shared-settings.ts";
 import { parseObject } from "../link/host-frame.ts";
-import { readDocument, type TopologyDocument } from "../ring/membership/document.ts";
-import type { SharedSettings } from "../ring/membership/shared-settings.ts";
 
 export interface Report {
   /** A random identifier of the process. */

@@ -1,9 +1,9 @@
 /** Chooses the next membership change from the state of the owners and standbys. It does no I/O. */
 import { addressKey } from "../base/host-port.ts";
-import type { DocumentMember } from "../ring/membership/document.ts";
-import type { WantedChange } from "../ring/membership/messages.ts";
-import { rackOf } from "../ring/membership/plans.ts";
-import { isMajority } from "../ring/quorum/levels.ts";
+import type { DocumentMember } from "../cluster/membership/document.ts";
+import type { WantedChange } from "../cluster/membership/messages.ts";
+import { rackOf } from "../cluster/membership/plans.ts";
+import { isMajority } from "../cluster/quorum/levels.ts";
 import { rackName } from "./bootstrap.ts";
 import type { Report } from "./report.ts";
 

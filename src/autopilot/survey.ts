@@ -2,8 +2,8 @@
 import { messageOf, RingletError } from "../base/errors.ts";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { encodeMessage } from "../cluster/membership/messages.ts";
 import type { LinkSession } from "../link/link.ts";
-import { encodeMessage } from "../ring/membership/messages.ts";
 import { type InstanceLinks, REPORTS, type SessionHandler, sendMessage } from "./instance-links.ts";
 import type { Wait } from "./parts.ts";
 import { type NumberedReport, type Report, readReport } from "./report.ts";

@@ -2,7 +2,7 @@
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
 import { requiresAuth } from "../base/settings/requires-auth.ts";
 import type { Settings } from "../base/settings/settings.ts";
-import { agreedAmong, conflictOf } from "../ring/membership/shared-settings.ts";
+import { agreedAmong, conflictOf } from "../cluster/membership/shared-settings.ts";
 import { strictNameOf } from "../store/strict-setting.ts";
 import type { AutopilotParts, Wait } from "./parts.ts";
 import type { MemberView, Report } from "./report.ts";

@@ -3,7 +3,7 @@
  * silently ignored.
  */
 import { typeName } from "../base/type-name.ts";
-import { type ConsistencyLevel, LEVELS, parseLevel } from "../ring/quorum/levels.ts";
+import { type ConsistencyLevel, LEVELS, parseLevel } from "../cluster/quorum/levels.ts";
 import { MAX_DATABASES } from "../store/kernel/kernel.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";

@@ -6,7 +6,7 @@ import { formatHostPort } from "../base/host-port.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { sleep } from "../base/sleep.ts";
-import { parseSeed, shown } from "../ring/placement/seed.ts";
+import { parseSeed, shown } from "../cluster/placement/seed.ts";
 import type { SeedSource } from "./seed-source.ts";
 
 /** The lookups that a runtime provides. Both reject if there is no response. */

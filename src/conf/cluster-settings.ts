@@ -2,15 +2,15 @@
 
 import { type AddressOption, address, choice, text } from "../base/options/readers.ts";
 import type { Flag, OptionNameOf } from "../base/settings/flag.ts";
-import { HASH_NAMES } from "../codec/hash.ts";
 import {
   DEFAULT_CLUSTER_NAME,
   DEFAULT_DATACENTER,
   DEFAULT_HASH,
   DEFAULT_RACK,
   DISTRIBUTIONS,
-} from "../ring/placement/cluster-options.ts";
-import { CLUSTER_READERS, type GivenCluster } from "../ring/placement/cluster-readers.ts";
+} from "../cluster/placement/cluster-options.ts";
+import { CLUSTER_READERS, type GivenCluster } from "../cluster/placement/cluster-readers.ts";
+import { HASH_NAMES } from "../codec/hash.ts";
 import { SEED_PROVIDERS, type SeedProvider } from "./seed-source.ts";
 
 /** The cluster that a node belongs to, including where to find its secret and further members. */

@@ -15,7 +15,7 @@ import {
   type YAMLMap,
   type YAMLParseError,
 } from "yaml";
-import { shown } from "../ring/placement/seed.ts";
+import { shown } from "../cluster/placement/seed.ts";
 import { BEGINNING, type Findings, type Position } from "./diagnostic.ts";
 import { findFault } from "./faults.ts";
 import { type MendedText, mendPlain, mendText } from "./mended-text.ts";

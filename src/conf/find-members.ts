@@ -2,8 +2,8 @@
 import { RingletError } from "../base/errors.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
-import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
-import { readPeerList } from "../ring/placement/peer-list.ts";
+import type { ClusterOptions } from "../cluster/placement/cluster-options.ts";
+import { readPeerList } from "../cluster/placement/peer-list.ts";
 import { askSeeds, type SeedLookup } from "./ask-seeds.ts";
 import { findOwnPeer, type HostLookup, type ListenSource } from "./own-peer.ts";
 import type { SeedSource } from "./seed-source.ts";

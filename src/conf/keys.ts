@@ -5,9 +5,9 @@ import { LOG_LEVELS } from "../base/logger.ts";
 import { nearest } from "../base/nearest.ts";
 import { confKeyOf } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, settingNames } from "../base/settings/setting-table.ts";
+import { DISTRIBUTIONS, MAX_REPLICAS } from "../cluster/placement/cluster-options.ts";
 import { HASH_NAMES } from "../codec/hash.ts";
 import { SECURE_SERVER_OPTIONS } from "../link/dnode/peer-security.ts";
-import { DISTRIBUTIONS, MAX_REPLICAS } from "../ring/placement/cluster-options.ts";
 import { SEED_PROVIDERS } from "./seed-source.ts";
 import {
   address,

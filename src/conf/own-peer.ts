@@ -11,7 +11,7 @@ import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { shellWord } from "../base/shell-word.ts";
 import { sleep } from "../base/sleep.ts";
-import { findAt, type ListedPeer, nameOf, namesOf } from "../ring/placement/peer-list.ts";
+import { findAt, type ListedPeer, nameOf, namesOf } from "../cluster/placement/peer-list.ts";
 
 /** The name service and the network interfaces of a machine. */
 export interface HostLookup {

@@ -3,7 +3,7 @@
 
 import { RingletError } from "../base/errors.ts";
 import { type HostPort, parseHostPort } from "../base/host-port.ts";
-import { shown } from "../ring/placement/seed.ts";
+import { shown } from "../cluster/placement/seed.ts";
 
 /** The seed providers. `simple_provider` does no discovery. */
 export const SEED_PROVIDERS = ["simple_provider", "florida_provider", "dns_provider"] as const;

@@ -8,9 +8,9 @@ import { nearestOf } from "../base/nearest.ts";
 import { type Setting, wantedBy } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, type SettingValues } from "../base/settings/setting-table.ts";
 import { parseSetting, SettingError } from "../base/settings/settings.ts";
-import { splitPeers } from "../ring/placement/cluster-readers.ts";
-import { parseSeed, type Seed, shown, splitTokens } from "../ring/placement/seed.ts";
-import { checkName } from "../ring/placement/topology.ts";
+import { splitPeers } from "../cluster/placement/cluster-readers.ts";
+import { parseSeed, type Seed, shown, splitTokens } from "../cluster/placement/seed.ts";
+import { checkName } from "../cluster/placement/topology.ts";
 import {
   BIND_WANTED,
   PERMISSIONS_WANTED,

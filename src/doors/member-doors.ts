@@ -1,8 +1,8 @@
 // The additional parts that a ring member needs to serve clients, compared with a standalone node.
 
 import type { MetricRegistry } from "../base/metrics.ts";
+import type { RingView } from "../cluster/report/view.ts";
 import { RingReport } from "../ring/report/report.ts";
-import type { RingView } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
 import { RingSearch } from "../ring/search/ring-search.ts";
 import { RingNotifier } from "../server/messages/ring-notifier.ts";

@@ -3,6 +3,9 @@
 import { COMPARED_SETTINGS, isImplied } from "../base/settings/one-server.ts";
 import { formatSetting } from "../base/settings/setting.ts";
 import { SETTINGS } from "../base/settings/setting-table.ts";
+import { placeName } from "../cluster/placement/member.ts";
+import { LAG_SECONDS } from "../cluster/report/lag-texts.ts";
+import { describeRing, type RingDescription } from "../cluster/report/view.ts";
 import {
   type GroupCondition,
   type MemberCondition,
@@ -11,9 +14,6 @@ import {
 import { MAX_RECORD_BYTES } from "../gossip/member-record.ts";
 import type { GroupMember, GroupStatus } from "../group/status/status.ts";
 import { type ClusterHealth, clusterHealth, summarized } from "../health/status.ts";
-import { placeName } from "../ring/placement/member.ts";
-import { LAG_SECONDS } from "../ring/report/lag-texts.ts";
-import { describeRing, type RingDescription } from "../ring/report/view.ts";
 import { certificateProblem } from "../server/certificate-status.ts";
 import { configurationWarning } from "../server/configuration-warning.ts";
 import { diskWarning, isOutOfDiskSpace, keepsFailingRewrites } from "../server/disk-use.ts";

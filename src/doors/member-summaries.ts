@@ -1,9 +1,9 @@
 // Lets a member ask the other members for the statistics that only they know, such as their memory.
 
 import type { MetricRegistry } from "../base/metrics.ts";
+import { REQUEST_KIND, type RingPort } from "../cluster/ring-api.ts";
 import type { DescribedGroupMember } from "../group/status/described-group.ts";
 import type { ClientActivity } from "../node-lifecycle/snapshot-parts.ts";
-import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
 import { type Writers, writersOf } from "../server/commands/ringlet/activity.ts";
 import { serveFlags } from "../server/commands/ringlet/memcached-flags.ts";
 import { serveMigrationLease } from "../server/commands/ringlet/migration.ts";

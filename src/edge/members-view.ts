@@ -6,9 +6,9 @@ import { decodeUtf8 } from "../base/utf8.ts";
 import type { NodeConnection } from "../client/node-client.ts";
 import { plainReply, type Reply, replyError } from "../client/plain-reply.ts";
 import { isPermanent } from "../client/stream-client.ts";
+import type { MemberEvent } from "../cluster/peers/peers.ts";
+import type { MemberView } from "../cluster/report/view.ts";
 import type { RespValue } from "../codec/resp-value.ts";
-import type { MemberEvent } from "../ring/peers/peers.ts";
-import type { MemberView } from "../ring/report/view.ts";
 import { MEMBERS_TOPIC } from "./protocol.ts";
 
 /** Like MemberState, except that a member that is catching up is reported as "up". */

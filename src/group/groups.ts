@@ -137,7 +137,7 @@ export class Groups {
 
   /**
    * Returns the first reason why a group cannot let the given nodes leave the cluster, ignoring the
-   * groups in `lost`. See Following in ring/membership/following.ts.
+   * groups in `lost`. See Following in cluster/membership/following.ts.
    */
   objectionTo({ lost, ...departure }: NodesLeaving & { readonly lost: readonly string[] }) {
     for (const [name, group] of this.#all) {

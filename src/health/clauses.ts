@@ -1,11 +1,11 @@
 // The clauses with which the status reports the rules about a cluster (rules.ts).
 
 import { percent } from "../base/quantity-texts.ts";
+import { CLOCKS_DIFFER } from "../cluster/peers/refused-clocks.ts";
+import { isLagging, LAG_SECONDS, lagClause } from "../cluster/report/lag-texts.ts";
+import type { RegionsDescription } from "../cluster/report/view.ts";
 import { isLargeOffset, offsetClause } from "../group/status/time-offset.ts";
 import { AWAITS_ACCEPTANCE } from "../group/status/unavailable-reason.ts";
-import { CLOCKS_DIFFER } from "../ring/peers/refused-clocks.ts";
-import { isLagging, LAG_SECONDS, lagClause } from "../ring/report/lag-texts.ts";
-import type { RegionsDescription } from "../ring/report/view.ts";
 import {
   type ClusterFacts,
   clientAddressOf,

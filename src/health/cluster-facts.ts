@@ -3,10 +3,10 @@
  * a standalone node's INFO are converted to the same form.
  */
 import type { Bottleneck } from "../base/bottlenecks.ts";
+import { isInTransit } from "../cluster/report/quorums.ts";
+import type { MemberDescription, RingDescription } from "../cluster/report/view.ts";
 import type { DescribedBackup } from "../group/status/described-group.ts";
 import type { TimeOffset } from "../group/status/time-offset.ts";
-import { isInTransit } from "../ring/report/quorums.ts";
-import type { MemberDescription, RingDescription } from "../ring/report/view.ts";
 
 export type MemberFacts = Pick<MemberDescription, "address" | "state"> & Partial<MemberDescription>;
 

@@ -2,10 +2,11 @@
  * Collects what a node knows about itself, for the tests of the health rules. A fact that is a text
  * is only shown, or tested for presence. A fact that is costly to compute is a function.
  */
+
+import { RequestQuorums } from "../cluster/report/request-quorums.ts";
+import { isDiskOutdone } from "../cluster/report/tolerance.ts";
+import type { RingView } from "../cluster/report/view.ts";
 import type { RingletNode } from "../node-lifecycle/node.ts";
-import { RequestQuorums } from "../ring/report/request-quorums.ts";
-import { isDiskOutdone } from "../ring/report/tolerance.ts";
-import type { RingView } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
 import { USERS_PENDING } from "../server/access.ts";
 import { defaultLevels } from "../server/default-levels.ts";

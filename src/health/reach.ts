@@ -1,6 +1,6 @@
 /** Decides whether a majority of the members is in this member's reach. */
-import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
-import { isMajority } from "../ring/quorum/levels.ts";
+import type { Member, ReplicaSet } from "../cluster/placement/topology.ts";
+import { isMajority } from "../cluster/quorum/levels.ts";
 import type { Ring } from "../ring/ring.ts";
 
 /** A member whose ping takes this many ms is too far away for any command. */

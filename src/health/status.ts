@@ -1,8 +1,8 @@
 // Summarizes the health of a cluster in the one sentence with which `ringlet status` and the
 // console begin. The metrics and node.health() report the same verdict.
 
+import type { Tolerances } from "../cluster/report/tolerance.ts";
 import type { DescribedBackup } from "../group/status/described-group.ts";
-import type { Tolerances } from "../ring/report/tolerance.ts";
 import { despiteAbsences, healthy, listed } from "./clauses.ts";
 import { type ClusterFacts, nameOf, reporting, standaloneFacts } from "./cluster-facts.ts";
 import { type Status, VERDICTS } from "./rule.ts";

@@ -60,22 +60,22 @@ export const COMPRESSION = names("ringlet_compression", COMPRESSION_NAMES, COMPR
 export const PART_READS = numbers("ringlet_part_reads", [0, 1]);
 
 /**
- * Support for pub/sub messages and subscriptions (ring/messages/records.ts). 0: no. 1: yes. 2: also
+ * Support for pub/sub messages and subscriptions (cluster/messages/records.ts). 0: no. 1: yes. 2: also
  * ordering dependencies.
  */
 export const MESSAGES = numbers("ringlet_messages", [0, 1, 2]);
 
-/** Support for large Raft packets in parts (ring/peers/group-parts.ts). 0: no. 1: yes. */
+/** Support for large Raft packets in parts (cluster/peers/group-parts.ts). 0: no. 1: yes. */
 export const GROUP_PARTS = numbers("ringlet_group_parts", [0, 1]);
 
 /**
  * Support for numbered pub/sub frames, and for relaying them around a broken link
- * (ring/messages/relay-packets.ts). 0: no. 1: yes.
+ * (cluster/messages/relay-packets.ts). 0: no. 1: yes.
  */
 export const RELAY = numbers("ringlet_relay", [0, 1]);
 
 /**
- * The newest ring format that both members can read and write (ring/peers/format-switch.ts). A node
+ * The newest ring format that both members can read and write (cluster/peers/format-switch.ts). A node
  * advertises only the floor and the newest, in one byte
  * each, because the built-in capabilities fill the advertisement (opening.ts).
  */

@@ -8,10 +8,10 @@ import type { Runtime } from "../base/runtime.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
 import { SETTINGS } from "../base/settings/setting-table.ts";
 import type { Settings } from "../base/settings/settings.ts";
+import type { Topology } from "../cluster/placement/topology.ts";
 import { MemcachedRing } from "../ring/backends/memcached/memcached-ring.ts";
 import { PassedRequests } from "../ring/backends/redis/passed-requests.ts";
 import { RingServer } from "../ring/backends/redis/ring-server.ts";
-import type { Topology } from "../ring/placement/topology.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 

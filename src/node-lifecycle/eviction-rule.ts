@@ -1,8 +1,8 @@
 /** Allows ring members to evict keys only if each key has one replica, or the ring is a cache. */
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import { SettingError, type Settings } from "../base/settings/settings.ts";
-import { mayDiverge } from "../ring/membership/eviction.ts";
-import type { Topology } from "../ring/placement/topology.ts";
+import { mayDiverge } from "../cluster/membership/eviction.ts";
+import type { Topology } from "../cluster/placement/topology.ts";
 
 /**
  * Rejects evicting values of `maxMemoryPolicy`, at startup and on later changes, if replicas would

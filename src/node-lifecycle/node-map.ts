@@ -3,13 +3,13 @@ import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import { type AddressOption, address } from "../base/options/readers.ts";
 import { SettingError, type Settings } from "../base/settings/settings.ts";
+import type { MapLinks } from "../cluster/peers/map-links.ts";
+import { type Member, placeName } from "../cluster/placement/member.ts";
+import type { Topology } from "../cluster/placement/topology.ts";
 import { ClusterMap } from "../gossip/cluster-map.ts";
 import type { GossipPeers, GossipPeersParts, GossipPeerView } from "../gossip/gossip-peers.ts";
 import { GossipRefusals, type RefusedEntry } from "../gossip/gossip-refusals.ts";
 import { fitsMap, MAX_MAP_WRITER_BYTES, type MapEntry } from "../gossip/map-entry.ts";
-import type { MapLinks } from "../ring/peers/map-links.ts";
-import { type Member, placeName } from "../ring/placement/member.ts";
-import type { Topology } from "../ring/placement/topology.ts";
 
 export interface NodeMapParts {
   readonly settings: Settings;

@@ -1,6 +1,7 @@
 // Chooses the source of the snapshots that a node sends, and makes sure that a member has all
 // acknowledged writes first.
 
+import { parseLevel } from "../cluster/quorum/levels.ts";
 import { ServerCommands } from "../native-snapshot/commands/server-commands.ts";
 import { TableCommands } from "../native-snapshot/commands/table-commands.ts";
 import { EntropyError } from "../native-snapshot/entropy-error.ts";
@@ -10,7 +11,6 @@ import type { TableGroupsParts } from "../native-snapshot/table-groups.ts";
 import { TableSource } from "../native-snapshot/table-source.ts";
 import { fetchAcknowledgedWrites } from "../ring/anti-entropy/acknowledged-writes.ts";
 import { keyListOf } from "../ring/commands/claims/key-lists.ts";
-import { parseLevel } from "../ring/quorum/levels.ts";
 import type { RingletNode } from "./node.ts";
 import { ALL_DATABASES, type EntropyParts, inMemcached } from "./snapshot-parts.ts";
 

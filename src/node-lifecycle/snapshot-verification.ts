@@ -1,8 +1,8 @@
 // Gives the verification of an import access to a node's ring and to the activity of its clients.
 
 import { RingletError } from "../base/errors.ts";
+import { majority } from "../cluster/quorum/levels.ts";
 import type { VerifyingParts } from "../native-snapshot/verifying-sink.ts";
-import { majority } from "../ring/quorum/levels.ts";
 import type { RingletNode } from "./node.ts";
 import type { ClientActivity, EntropyParts } from "./snapshot-parts.ts";
 

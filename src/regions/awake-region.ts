@@ -9,10 +9,10 @@
 import { RING_FORMAT } from "../base/ring-format.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
 import { sleep } from "../base/sleep.ts";
+import type { Member } from "../cluster/placement/topology.ts";
+import type { RegionsDescription } from "../cluster/report/view.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import { runKernelOf } from "../ring/commands/batches/run-kernel.ts";
-import type { Member } from "../ring/placement/topology.ts";
-import type { RegionsDescription } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { ClientHandle } from "../server/clients.ts";
 import { runsScripts } from "../store/command.ts";

@@ -1,7 +1,8 @@
 /** Adapts the eviction of a region to reads and writes that run in other regions. */
+
+import type { Member } from "../cluster/placement/topology.ts";
 import type { RingletNode } from "../node-lifecycle/node.ts";
 import { oldestOf } from "../ring/catch-up/oldest.ts";
-import type { Member } from "../ring/placement/topology.ts";
 import type { Ledger } from "./ledger.ts";
 import { othersIn, regionOf } from "./members.ts";
 import { ReadReports } from "./read-reports.ts";

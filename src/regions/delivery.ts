@@ -14,12 +14,12 @@
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { sleep } from "../base/sleep.ts";
+import type { Member } from "../cluster/placement/topology.ts";
+import { REQUEST_KIND } from "../cluster/ring-api.ts";
 import type { LinkSession } from "../link/link.ts";
 import type { RingletNode } from "../node-lifecycle/node.ts";
 import { PATIENT_MS } from "../ring/catch-up/catch-up-driver.ts";
-import type { Member } from "../ring/placement/topology.ts";
 import type { Ring } from "../ring/ring.ts";
-import { REQUEST_KIND } from "../ring/ring-api.ts";
 import type { Ledger } from "./ledger.ts";
 import { othersIn, regionOf } from "./members.ts";
 

@@ -1,8 +1,8 @@
 /** Maps regions to the members of their ring. Each region is a datacenter with one member. */
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
-import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
-import type { Member } from "../ring/placement/topology.ts";
-import type { RingPort } from "../ring/ring-api.ts";
+import type { ClusterOptions } from "../cluster/placement/cluster-options.ts";
+import type { Member } from "../cluster/placement/topology.ts";
+import type { RingPort } from "../cluster/ring-api.ts";
 import type { RegionName } from "./places.ts";
 
 type Members = Pick<RingPort, "topology">;

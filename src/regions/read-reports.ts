@@ -9,9 +9,9 @@
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { latin1 } from "../base/latin1.ts";
+import type { Member } from "../cluster/placement/topology.ts";
+import { REQUEST_KIND } from "../cluster/ring-api.ts";
 import type { RingletNode } from "../node-lifecycle/node.ts";
-import type { Member } from "../ring/placement/topology.ts";
-import { REQUEST_KIND } from "../ring/ring-api.ts";
 import { type ListedKey, listedKeys } from "../store/listed-keys.ts";
 
 /** The shortest interval between two reports, in ms. LRU has a resolution of one second. */

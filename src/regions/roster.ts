@@ -3,9 +3,9 @@
  * starts these changes, so regions that run different versions of the lists cannot conflict.
  */
 import { messageOf } from "../base/errors.ts";
+import { refused } from "../cluster/membership/edits.ts";
+import type { Member } from "../cluster/placement/topology.ts";
 import type { RingletNode } from "../node-lifecycle/node.ts";
-import { refused } from "../ring/membership/edits.ts";
-import type { Member } from "../ring/placement/topology.ts";
 import type { Ring } from "../ring/ring.ts";
 import { memberIn, memberNameOf, othersIn, regionOf } from "./members.ts";
 import type { RegionName } from "./places.ts";

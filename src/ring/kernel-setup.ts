@@ -1,11 +1,11 @@
 /** Configures the kernel for the ring: this node's index, its limits and its routing tables. */
 import type { Settings } from "../base/settings/settings.ts";
+import type { Peers } from "../cluster/peers/peers.ts";
+import { placeName } from "../cluster/placement/member.ts";
+import type { Placement } from "../cluster/placement/placement.ts";
+import { writeRingTables } from "../cluster/placement/tables.ts";
 import { CounterKeys } from "../store/counter-keys.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import type { Peers } from "./peers/peers.ts";
-import { placeName } from "./placement/member.ts";
-import type { Placement } from "./placement/placement.ts";
-import { writeRingTables } from "./placement/tables.ts";
 import { waitMs } from "./quorum/speculative-retry.ts";
 
 /** Sets the node index and the limits. Call before the first command. See also writeTables(). */

@@ -1,10 +1,10 @@
 /** The dependencies of RingCommands. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
+import type { RingPort } from "../cluster/ring-api.ts";
 import type { CodeOf } from "../commands/scripting/by-digest.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
-import type { RingPort } from "./ring-api.ts";
 import type { ServedItems, ServerKeys } from "./server-interfaces.ts";
 
 export interface RingCommandsParts {

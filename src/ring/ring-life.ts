@@ -2,10 +2,10 @@
 import { despiteTrap } from "../base/despite-trap.ts";
 import type { Timer } from "../base/runtime.ts";
 import { settingNames } from "../base/settings/setting-table.ts";
+import { MAX_EXTENSION_MS } from "../cluster/peers/long-commands.ts";
+import { OverfilledFilters } from "../cluster/report/overfilled-filters.ts";
 import type { Listener } from "../transport/stream.ts";
 import { setKernelLimits } from "./kernel-setup.ts";
-import { MAX_EXTENSION_MS } from "./peers/long-commands.ts";
-import { OverfilledFilters } from "./report/overfilled-filters.ts";
 import { Rest } from "./rest.ts";
 import type { RingAssembly, RingDriver } from "./ring-assembly.ts";
 import type { RingParts } from "./ring-parts.ts";

@@ -5,6 +5,14 @@ import type { Logger } from "../base/logger.ts";
 import type { PauseDetector } from "../base/pause-detector.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
+import type { Votes } from "../cluster/membership/ballots.ts";
+import type { AddressSearch } from "../cluster/membership/member-search.ts";
+import type { PersistedTopology } from "../cluster/membership/persisted.ts";
+import type { StoredFormat } from "../cluster/peers/format-switch.ts";
+import type { GuardedClock } from "../cluster/peers/guarded-clock.ts";
+import type { StorageKind } from "../cluster/peers/peer-admission.ts";
+import type { Placement } from "../cluster/placement/placement.ts";
+import type { RingPort } from "../cluster/ring-api.ts";
 import type { RingCodec } from "../codec/ring-codec.ts";
 import type { Capability } from "../link/capability.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
@@ -15,15 +23,7 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { Persistence } from "../store/persistence.ts";
 import type { PeerAddress, Transport } from "../transport/transport.ts";
 import type { RecordPages } from "./catch-up/copies.ts";
-import type { Votes } from "./membership/ballots.ts";
-import type { AddressSearch } from "./membership/member-search.ts";
-import type { PersistedTopology } from "./membership/persisted.ts";
 import type { OldDirectory } from "./old-directories/decision.ts";
-import type { StoredFormat } from "./peers/format-switch.ts";
-import type { GuardedClock } from "./peers/guarded-clock.ts";
-import type { StorageKind } from "./peers/peer-admission.ts";
-import type { Placement } from "./placement/placement.ts";
-import type { RingPort } from "./ring-api.ts";
 
 /** The dependencies of a ring member. */
 export interface RingParts {

@@ -5,7 +5,7 @@ import type { Scripts } from "./scripts.ts";
 
 /** A standalone node stores a list with the source code of each library. */
 const STANDALONE_KEY = Uint8Array.of(AREA.functions);
-/** A ring member stores the encoding in ring/replicated-metadata/record-set.ts. */
+/** A ring member stores the encoding in cluster/replicated-metadata/record-set.ts. */
 const RING_KEY = Uint8Array.of(AREA.functions, 1);
 
 export async function persistFunctions(

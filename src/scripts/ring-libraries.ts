@@ -3,18 +3,18 @@
  * If the cluster has strict databases, their Raft log holds the libraries instead, and the ring
  * runs the same libraries.
  *
- * REQUEST_KIND.libraries carries the requests of ring/replicated-metadata/replicated-records.ts,
+ * REQUEST_KIND.libraries carries the requests of cluster/replicated-metadata/replicated-records.ts,
  * and one more:
  *
  *   u8 CATCH_UP        response: empty, after the member has caught up with the Raft log
  */
-import { broadcast, otherMembers } from "../ring/commands/broadcast.ts";
+import { broadcast, otherMembers } from "../cluster/quorum/broadcast.ts";
 import {
   ReplicatedRecords,
   type ReplicationParts,
   type SaveRecords,
-} from "../ring/replicated-metadata/replicated-records.ts";
-import { REQUEST_KIND } from "../ring/ring-api.ts";
+} from "../cluster/replicated-metadata/replicated-records.ts";
+import { REQUEST_KIND } from "../cluster/ring-api.ts";
 import type { Libraries, LibraryChange } from "./libraries.ts";
 
 export interface RingLibrariesParts extends ReplicationParts {

@@ -1,6 +1,7 @@
 // The per-connection state of a client.
 
 import { CONNECTION_AT, CONNECTION_WORD, GATE } from "../base/layouts/calls.ts";
+import { type ConsistencyLevel, LEVELS } from "../cluster/quorum/levels.ts";
 import type { Client, NumberedWrite, ReadsFrom, RequestObserver } from "../engine/client.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import type { Origin } from "../engine/origin.ts";
@@ -11,7 +12,6 @@ import type { Permissions } from "../engine/permissions/permissions.ts";
 import { scriptPermissionsOf } from "../engine/permissions/script-text.ts";
 import { type Transaction, WatchedKeys } from "../engine/transaction.ts";
 import type { EntryQueue } from "../ring/commands/batches/entry-queue.ts";
-import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
 import { type Arguments, ListedArguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";

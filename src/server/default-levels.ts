@@ -1,6 +1,6 @@
 /** The default consistency levels of new client connections. */
 import type { Settings } from "../base/settings/settings.ts";
-import { type ConsistencyLevel, parseLevel } from "../ring/quorum/levels.ts";
+import { type ConsistencyLevel, parseLevel } from "../cluster/quorum/levels.ts";
 import type { SessionLevels } from "./client-state.ts";
 
 export const defaultLevels = (settings: Settings): SessionLevels => ({

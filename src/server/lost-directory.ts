@@ -4,9 +4,9 @@
  * the member stays, so that the data can still be exported from memory.
  */
 import { RingletError } from "../base/errors.ts";
+import { placeName } from "../cluster/placement/member.ts";
 import type { GroupStatus } from "../group/status/status.ts";
 import type { RingletNode } from "../node-lifecycle/node.ts";
-import { placeName } from "../ring/placement/member.ts";
 import { DIRECTORY_LOST } from "../store/disk/disk.ts";
 import type { StrictMember } from "../strict/member.ts";
 

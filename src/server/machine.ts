@@ -3,9 +3,9 @@
 
 import type { LogLevel } from "../base/logger.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
+import type { WantedChange } from "../cluster/membership/messages.ts";
+import type { Member } from "../cluster/placement/member.ts";
 import type { RepairOutcome } from "../ring/anti-entropy/anti-entropy.ts";
-import type { WantedChange } from "../ring/membership/messages.ts";
-import type { Member } from "../ring/placement/member.ts";
 
 /** A planned change of members, or the hash function to switch to. */
 export type Plan = WantedChange | string;

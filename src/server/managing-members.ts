@@ -2,12 +2,12 @@
 
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
+import type { TopologyDocument } from "../cluster/membership/document.ts";
+import { changeText, refused } from "../cluster/membership/edits.ts";
+import type { TopologyKeeper } from "../cluster/membership/keeper.ts";
+import type { AcceptedLosses } from "../cluster/membership/messages.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
-import type { TopologyDocument } from "../ring/membership/document.ts";
-import { changeText, refused } from "../ring/membership/edits.ts";
-import type { TopologyKeeper } from "../ring/membership/keeper.ts";
-import type { AcceptedLosses } from "../ring/membership/messages.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, syntaxError } from "../store/command.ts";
 import type { Plan } from "./machine.ts";

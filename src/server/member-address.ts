@@ -3,8 +3,8 @@
 import { RingletError } from "../base/errors.ts";
 import { parseHostPort } from "../base/host-port.ts";
 import { shownText } from "../base/shown-text.ts";
-import type { JoinOptions } from "../ring/membership/plans.ts";
-import { checkName } from "../ring/placement/topology.ts";
+import type { JoinOptions } from "../cluster/membership/plans.ts";
+import { checkName } from "../cluster/placement/topology.ts";
 import { CommandError } from "../store/command.ts";
 
 const FORM = /^(\[[^\]]+\]|[^:]+):(\d+)(?::([^:]+))?(?::([^:]+))?$/;

@@ -5,6 +5,17 @@ import { RingletError } from "../base/errors.ts";
 import { fromLatin1 } from "../base/latin1.ts";
 import { RING_FORMAT } from "../base/ring-format.ts";
 import { SettingError, type Settings } from "../base/settings/settings.ts";
+import { isSameSet } from "../cluster/command-keys.ts";
+import type { MemberCapabilities } from "../cluster/peers/member-capabilities.ts";
+import type { RingLinks } from "../cluster/peers/ring-links.ts";
+import type { Member, ReplicaSet } from "../cluster/placement/topology.ts";
+import {
+  VotedRecord,
+  type VotedRecordParts,
+  type VotingRing,
+} from "../cluster/replicated-metadata/voted-record.ts";
+import type { HintsView } from "../cluster/report/hints-view.ts";
+import type { TombstoneReport } from "../cluster/report/view.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { replyProtocolOf } from "../engine/client.ts";
 import { type CommandRow, fitsArity } from "../engine/command-table.ts";
@@ -33,7 +44,6 @@ import { runKernelOf } from "../ring/commands/batches/run-kernel.ts";
 import { SEVERAL_GROUPS } from "../ring/commands/batches/split-run.ts";
 import { keysOfRun } from "../ring/commands/claims/key-lists.ts";
 import type { ClientCommand, ClientOptions } from "../ring/commands/client-command.ts";
-import { isSameSet } from "../ring/commands/command-keys.ts";
 import { maxChangeBytes } from "../ring/commands/record-size.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/requests/own-copy.ts";
 import { crossOwnerTransaction, ringErrorText } from "../ring/commands/ring-error.ts";
@@ -42,19 +52,9 @@ import { FIRST_KEY_OF_SCRIPT, ScriptWords } from "../ring/commands/script-words.
 import type { PeerCommandHandler } from "../ring/dynomite/dnode-peers.ts";
 import { CrossTagCommands } from "../ring/growth/cross-tag-commands.ts";
 import { GrowthSurvey } from "../ring/growth/growth-survey.ts";
-import type { HintsView } from "../ring/hints/hints-view.ts";
-import type { MemberCapabilities } from "../ring/peers/member-capabilities.ts";
-import type { RingLinks } from "../ring/peers/ring-links.ts";
-import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
 import type { Retry } from "../ring/quorum/host-quorums.ts";
 import type { ReplyGates } from "../ring/quorum/reply-gate.ts";
 import { waitMs } from "../ring/quorum/speculative-retry.ts";
-import {
-  VotedRecord,
-  type VotedRecordParts,
-  type VotingRing,
-} from "../ring/replicated-metadata/voted-record.ts";
-import type { TombstoneReport } from "../ring/report/view.ts";
 import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";
 import type { RingSearch } from "../ring/search/ring-search.ts";

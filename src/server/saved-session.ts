@@ -3,9 +3,9 @@
  * standalone node. Durable Objects use this to hibernate with open WebSockets.
  */
 
+import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../cluster/messages/audience.ts";
 import { readGrant } from "../engine/permissions/grant.ts";
 import type { Permissions } from "../engine/permissions/permissions.ts";
-import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../ring/messages/audience.ts";
 import type { Need } from "../store/needs.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import { type ClientState, DEFAULT_USER } from "./client-state.ts";

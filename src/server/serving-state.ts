@@ -5,9 +5,9 @@
 import type { WriteFindings } from "../base/bottlenecks.ts";
 import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
+import type { RingDescription } from "../cluster/report/view.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
-import type { RingDescription } from "../ring/report/view.ts";
 import type { CertificateStatus } from "./certificate-status.ts";
 import type { ClientState } from "./client-state.ts";
 import type { SettableParameter } from "./config-parameters.ts";

@@ -22,12 +22,12 @@ import {
   settingNames,
 } from "../base/settings/setting-table.ts";
 import { SettingError, type Settings } from "../base/settings/settings.ts";
-import { broadcast, otherMembers } from "../ring/commands/broadcast.ts";
-import type { RingLinks } from "../ring/peers/ring-links.ts";
-import type { Member } from "../ring/placement/topology.ts";
-import { isMajority } from "../ring/quorum/levels.ts";
-import { RecordSet } from "../ring/replicated-metadata/record-set.ts";
-import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
+import type { RingLinks } from "../cluster/peers/ring-links.ts";
+import type { Member } from "../cluster/placement/topology.ts";
+import { broadcast, otherMembers } from "../cluster/quorum/broadcast.ts";
+import { isMajority } from "../cluster/quorum/levels.ts";
+import { RecordSet } from "../cluster/replicated-metadata/record-set.ts";
+import { REQUEST_KIND, type RingPort } from "../cluster/ring-api.ts";
 import { AREA, type Persistence } from "../store/persistence.ts";
 import {
   ABSENT,

@@ -1,6 +1,6 @@
 // Describes consecutive writes of a connection in a ring, which WAIT and WAITAOF confirm together.
 
-import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
+import type { Member, ReplicaSet } from "../cluster/placement/topology.ts";
 
 /** All times are in ms of Runtime.monotonic(). */
 export interface WriteBatch {

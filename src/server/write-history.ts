@@ -5,9 +5,9 @@
  * opens or closes or the topology changes, so each write belongs to a *period* between such events.
  */
 import type { Runtime } from "../base/runtime.ts";
-import type { MemberEvent } from "../ring/peers/peers.ts";
-import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
-import type { RingPort } from "../ring/ring-api.ts";
+import type { MemberEvent } from "../cluster/peers/peers.ts";
+import type { Member, ReplicaSet } from "../cluster/placement/topology.ts";
+import type { RingPort } from "../cluster/ring-api.ts";
 import type { ClientState } from "./client-state.ts";
 import type { LocalKeyspaceParts } from "./local-keyspace.ts";
 import { appendBatch, type WriteBatch } from "./write-batch.ts";

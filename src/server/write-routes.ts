@@ -5,7 +5,7 @@
  * owner in each other datacenter, which passes it on. Links deliver in order, so a replica has the
  * write once every hop that the write may have taken has been confirmed, in the same order.
  */
-import { besideOf, type Member, type ReplicaSet } from "../ring/placement/topology.ts";
+import { besideOf, type Member, type ReplicaSet } from "../cluster/placement/topology.ts";
 
 /** A link that a write may have taken. */
 export interface Hop {

@@ -1,11 +1,11 @@
 /** Types for the configuration and the log of a simulated cluster. */
 import type { LogFields } from "../base/logger.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
+import type { ClusterOptions } from "../cluster/placement/cluster-options.ts";
 import type { NodeCodec } from "../codec/codec.ts";
 import type { ServedNodeParts } from "../doors/served-node.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
 import type { RingletNode } from "../node-lifecycle/node.ts";
-import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { MakeScripts } from "../server/script-commands.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";

@@ -1,5 +1,5 @@
 /** A simulated cluster: its current nodes and the nodes that have been removed. */
-import type { TopologyDocument } from "../ring/membership/document.ts";
+import type { TopologyDocument } from "../cluster/membership/document.ts";
 import type { ClusterFacts, LogLine, SimPlatform } from "./cluster-facts.ts";
 import type { Network } from "./network.ts";
 import { SimNode } from "./node.ts";

@@ -1,5 +1,5 @@
 /** Records every request and reply as the clients observed them. */
-import type { ConsistencyLevel } from "../ring/quorum/levels.ts";
+import type { ConsistencyLevel } from "../cluster/quorum/levels.ts";
 import { isError, type Reply } from "./client/replies.ts";
 
 /**

@@ -6,6 +6,8 @@
 
 import { RingletError } from "../base/errors.ts";
 import type { LogFields, Logger } from "../base/logger.ts";
+import type { TopologyDocument } from "../cluster/membership/document.ts";
+import { keepTopology, readTopology, readVotes } from "../cluster/membership/persisted.ts";
 import { memberDoors } from "../doors/member-doors.ts";
 import { listenMemcached } from "../doors/memcached/listen.ts";
 import { type Listen, ServedNode } from "../doors/served-node.ts";
@@ -17,8 +19,6 @@ import { meetCluster } from "../node-lifecycle/start/meet-cluster.ts";
 import type { PendingFounding } from "../node-lifecycle/start/meet-parts.ts";
 import { redisValues } from "../rdb/redis-values.ts";
 import { dynomitePeers } from "../ring/dynomite/dynomite-peers.ts";
-import type { TopologyDocument } from "../ring/membership/document.ts";
-import { keepTopology, readTopology, readVotes } from "../ring/membership/persisted.ts";
 import type { OldDirectory } from "../ring/old-directories/decision.ts";
 import { forgetOldRecords, forgetOldTable } from "../ring/old-directories/records.ts";
 import { Ring } from "../ring/ring.ts";

@@ -2,8 +2,8 @@
  * Generates the plan of a run from its seed: the cluster, the network, the clients and the faults.
  */
 import type { SettingValues } from "../base/settings/setting-table.ts";
-import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
-import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
+import type { ClusterOptions } from "../cluster/placement/cluster-options.ts";
+import { type ConsistencyLevel, LEVELS } from "../cluster/quorum/levels.ts";
 import { type NodePlace, places } from "./cluster.ts";
 import { drawChanges, drawRemovals, leavingIn, type MemberChange } from "./faults/changes.ts";
 import { drawFaults, type FaultSurroundings } from "./faults/draw.ts";

@@ -1,5 +1,5 @@
+import { REQUEST_KIND } from "../cluster/ring-api.ts";
 import type { Ring } from "../ring/ring.ts";
-import { REQUEST_KIND } from "../ring/ring-api.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import {
   acknowledgeStale,

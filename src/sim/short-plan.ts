@@ -4,7 +4,7 @@
  * fault at every stage of a change.
  */
 import type { SettingValues } from "../base/settings/setting-table.ts";
-import type { ConsistencyLevel } from "../ring/quorum/levels.ts";
+import type { ConsistencyLevel } from "../cluster/quorum/levels.ts";
 import { type MemberChange, newMemberAt } from "./faults/changes.ts";
 import type { Fault } from "./faults/fault.ts";
 import { CALM_PATH } from "./network.ts";

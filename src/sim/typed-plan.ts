@@ -1,5 +1,5 @@
 import type { SettingValues } from "../base/settings/setting-table.ts";
-import type { ConsistencyLevel } from "../ring/quorum/levels.ts";
+import type { ConsistencyLevel } from "../cluster/quorum/levels.ts";
 import { type NodePlace, places } from "./cluster.ts";
 import { leavingIn, type MemberChange } from "./faults/changes.ts";
 import { drawFault, type FaultSurroundings } from "./faults/draw.ts";

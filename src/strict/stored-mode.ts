@@ -6,7 +6,7 @@ import {
   readTopology,
   STRICT_DATABASES,
   writeJson,
-} from "../ring/membership/persisted.ts";
+} from "../cluster/membership/persisted.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
 import { hasStrictLog } from "./left-out.ts";

@@ -10,21 +10,32 @@ export interface FolderOrder {
   readonly entries: readonly string[];
 }
 
-/** The order of src/ring/, from key placement up to reports on the whole ring. */
-export const RING_ORDER: FolderOrder = {
-  folder: "ring",
+/** The order of src/cluster/, from key placement up to reports on the whole cluster. */
+export const CLUSTER_ORDER: FolderOrder = {
+  folder: "cluster",
   entries: [
     "placement",
     "ring-api.ts",
+    "command-keys.ts",
     "membership/document.ts",
     "membership/ballots.ts",
     "membership/shared-settings.ts",
     "membership/persisted.ts",
     "stamps",
-    "quorum/levels.ts",
-    "old-directories/history.ts",
-    "old-directories/decision.ts",
+    "quorum",
     "peers",
+    "membership",
+    "replicated-metadata",
+    "messages",
+    "report",
+  ],
+};
+
+/** The order of src/ring/, from the quorums of requests up to the assembled ring. */
+export const RING_ORDER: FolderOrder = {
+  folder: "ring",
+  entries: [
+    "old-directories/decision.ts",
     "quorum",
     "transfer",
     "hints",
@@ -35,16 +46,14 @@ export const RING_ORDER: FolderOrder = {
     "kernel-setup.ts",
     "old-directories",
     "sessions",
-    "membership",
+    "moving",
     "commands",
     "growth",
-    "replicated-metadata",
     "all-keys",
     "server-interfaces.ts",
     "dynomite",
     "blocking",
     "changes",
-    "messages",
     "backends/redis",
     "backends/memcached",
     "report",

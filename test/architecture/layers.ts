@@ -21,6 +21,7 @@ export const LAYERS = [
   "group",
   "engine",
   "search",
+  "cluster",
   "ring",
   "collections",
   "client",

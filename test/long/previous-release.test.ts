@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
 import { DatacenterLink } from "../../src/cli/dev/datacenter-link.ts";
-import type { RingDescription } from "../../src/ring/report/view.ts";
+import type { RingDescription } from "../../src/cluster/report/view.ts";
 import { breadth } from "../breadth.ts";
 import { startInProcess } from "../system/cluster/in-process.ts";
 import { type ClusterMember, places, startCluster } from "../system/helpers/cluster-harness.ts";

@@ -4,7 +4,7 @@
  * outboxes and slots, and a differential test compares the two.
  */
 
-import { type ConsistencyLevel, neededReplicas } from "../../src/ring/quorum/levels.ts";
+import { type ConsistencyLevel, neededReplicas } from "../../src/cluster/quorum/levels.ts";
 import { compareStamps, OLDEST, type Stamp } from "../../src/store/replication/stamp.ts";
 
 /** A configured replica, as the coordinator sees it when the request begins. */

@@ -3,8 +3,8 @@
  * them, because they do harm only when an executor loses its claim without a handover.
  */
 import { FieldReader, FieldWriter } from "../../src/base/fields.ts";
+import { REQUEST_KIND } from "../../src/cluster/ring-api.ts";
 import type { Ring } from "../../src/ring/ring.ts";
-import { REQUEST_KIND } from "../../src/ring/ring-api.ts";
 import { drawTakeovers } from "../../src/sim/faults/draw.ts";
 import type { Focus } from "../../src/sim/plan.ts";
 import type { Sabotage } from "../../src/sim/sabotage.ts";

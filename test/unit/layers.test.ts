@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, it } from "vitest";
 import { checkCheckers } from "../architecture/checkers.ts";
-import { checkFolderOrder, RING_ORDER } from "../architecture/folder-order.ts";
+import { CLUSTER_ORDER, checkFolderOrder, RING_ORDER } from "../architecture/folder-order.ts";
 import { checkGlobals } from "../architecture/globals.ts";
 import {
   KERNEL_ORDER,
@@ -43,6 +43,7 @@ function check(parsed: Iterable<ParsedSource>): { sources: Source[]; found: Viol
     ...checkCycles(sources),
     ...checkExecution(sources),
     ...checkCheckers(sources),
+    ...checkFolderOrder(sources, CLUSTER_ORDER),
     ...checkFolderOrder(sources, RING_ORDER),
     ...checkFolderOrder(sources, SERVER_ORDER),
   );
@@ -278,12 +279,12 @@ describe("a source that breaks a rule is reported:", () => {
       "cycle base/b.ts:1",
     ],
     [
-      "a type from a folder further down in the ring",
+      "a type from a folder further down in the cluster layer",
       {
-        "ring/placement/a.ts": 'import type { B } from "../quorum/b.ts"; export type A = B;',
-        "ring/quorum/b.ts": "export type B = 1;",
+        "cluster/placement/a.ts": 'import type { B } from "../quorum/b.ts"; export type A = B;',
+        "cluster/quorum/b.ts": "export type B = 1;",
       },
-      "folder-order ring/placement/a.ts:1",
+      "folder-order cluster/placement/a.ts:1",
     ],
     [
       "an unknown folder in the ring",

@@ -4,13 +4,13 @@ import { setImmediate } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { RingletError } from "../../src/base/errors.ts";
 import { SILENT } from "../../src/base/logger.ts";
-import { GroupStore } from "../../src/group/storage/group-store.ts";
-import { Decisions } from "../../src/ring/membership/decisions.ts";
+import { Decisions } from "../../src/cluster/membership/decisions.ts";
 import {
   forgetTopology,
   keepSharedSettings,
   keepTopology,
-} from "../../src/ring/membership/persisted.ts";
+} from "../../src/cluster/membership/persisted.ts";
+import { GroupStore } from "../../src/group/storage/group-store.ts";
 import { OwnMarks } from "../../src/ring/old-directories/own-marks.ts";
 import { nodeCommands } from "../../src/runtime/node/all-commands.ts";
 import { nodeRuntime } from "../../src/runtime/node/node-runtime.ts";

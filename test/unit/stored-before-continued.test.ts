@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../src/base/logger.ts";
-import { OwnRecovery } from "../../src/ring/membership/recovery/survivor.ts";
+import { OwnRecovery } from "../../src/cluster/membership/recovery/survivor.ts";
 import { nodeRuntime } from "../../src/runtime/node/node-runtime.ts";
 import { Conversions } from "../../src/server/conversion/conversions.ts";
 import { check } from "../../src/server/conversion/member-checks.ts";

@@ -1,5 +1,5 @@
 // The routing tables of a ring: a header, the intervals in ascending order, and the replica sets.
-// src/ring/placement/tables.ts writes them, and assembly/kernel/ring/coordinate/route.ts reads them.
+// src/cluster/placement/tables.ts writes them, and assembly/kernel/ring/coordinate/route.ts reads them.
 
 /** The lengths of the parts. */
 export const ROUTING_BYTES = { header: 32, interval: 24, set: 64 } as const;

@@ -6,7 +6,7 @@ import { KIB, MIB, MOST, type Setting } from "./setting.ts";
 
 /**
  * The consistency levels, in lower case as in Dynomite. They are defined in
- * src/ring/quorum/levels.ts.
+ * src/cluster/quorum/levels.ts.
  */
 export const CONSISTENCY_LEVELS = [
   "dc_one",

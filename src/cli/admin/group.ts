@@ -3,9 +3,9 @@
 
 import { RingletError } from "../../base/errors.ts";
 import type { Reply } from "../../client/plain-reply.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import { DEFAULT_GROUP, STRICT_GROUP } from "../../group/default-group.ts";
 import type { DescribedGroupMember } from "../../group/status/described-group.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
 import { GROUP_FLAGS } from "../arguments/flags.ts";
 import { type GivenFlags, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess } from "../connect/node-access.ts";

@@ -1,9 +1,9 @@
 // Implements `ringlet shard`, which shows and splits the strict shards of a running cluster.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import type { DescribedShard, DescribedShards } from "../../group/status/described-shards.ts";
 import { clientAddressOf } from "../../health/cluster-facts.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
 import { reportOf } from "../connect/ask.ts";
 import { type NodeSession, withSession } from "../connect/node-session.ts";
 import { wrap } from "../output/wrap.ts";

@@ -1,7 +1,7 @@
 // Fetches the description of a running node from its HTTP endpoints.
 
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import { CannotAskError } from "../refusals.ts";
 import { ANSWER_TIMEOUT_MS, httpRequest } from "./http-request.ts";
 import type { TlsPaths } from "./node-access.ts";

@@ -3,7 +3,7 @@
 import { isIPv6 } from "node:net";
 import { formatHostPort, type HostPort, parseAddress } from "../../base/host-port.ts";
 import type { Flag } from "../../base/settings/flag.ts";
-import { DEFAULT_PEER_PORT } from "../../ring/placement/cluster-options.ts";
+import { DEFAULT_PEER_PORT } from "../../cluster/placement/cluster-options.ts";
 import { PASSWORD_VARIABLES, SOURCE_PASSWORD_VARIABLE } from "../arguments/environment.ts";
 import { INSTANCE_FLAGS, NODE_FLAG, SOURCE_TLS_FLAGS, TLS_FLAGS } from "../arguments/flags.ts";
 import { type Given, type GivenFlags, quote, UsageError } from "../arguments/given.ts";

@@ -1,7 +1,7 @@
 // What `ringlet status` and `ringlet ring` learn from a node.
 
+import type { RingDescription } from "../../cluster/report/view.ts";
 import type { GrowthReport } from "../../ring/growth/growth-report.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
 
 export interface StandaloneReport {
   /** The address that was queried. */

@@ -6,7 +6,7 @@ import { capitalised } from "../../base/capitalised.ts";
 import type { LogLevel } from "../../base/logger.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import { findAt, memberPeerAddress } from "../../ring/placement/peer-list.ts";
+import { findAt, memberPeerAddress } from "../../cluster/placement/peer-list.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import type { Plan, RepairReport } from "../../server/machine.ts";
 import type { SaveStatus } from "../../server/rdb-file.ts";

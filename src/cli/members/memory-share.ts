@@ -1,8 +1,8 @@
 // Divides the --maxmemory of a machine among its members. A member's share follows the keys that it
 // holds: it grows before keys arrive, and shrinks only after they have moved and been deleted.
 
+import { placeName } from "../../cluster/placement/member.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
-import { placeName } from "../../ring/placement/member.ts";
 
 /**
  * Calls `apply` with the number by which this member must divide the machine's limit, at once and

@@ -9,6 +9,8 @@ import { checkAnswerAs, sentinelPortOf } from "../../base/settings/answer-as.ts"
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import { canonicalStrict } from "../../base/settings/strict-value.ts";
+import type { ClusterOptions, MachineOptions } from "../../cluster/placement/cluster-options.ts";
+import { memberPeerAddress, readPeerList } from "../../cluster/placement/peer-list.ts";
 import {
   type BindHost,
   type ClientPort,
@@ -16,8 +18,6 @@ import {
   type ListenerChoice,
 } from "../../conf/client-listeners.ts";
 import { readAdvertised } from "../../doors/advertised.ts";
-import type { ClusterOptions, MachineOptions } from "../../ring/placement/cluster-options.ts";
-import { memberPeerAddress, readPeerList } from "../../ring/placement/peer-list.ts";
 import type { IncompleteCluster } from "../../runtime/node/cluster/complete-cluster.ts";
 import { openPorts } from "../../runtime/node/net/client-ports.ts";
 import { ListenError } from "../../runtime/node/net/listen-error.ts";

@@ -2,9 +2,9 @@
 // the data directory, and runs each member in a child process.
 
 import { Settings } from "../../base/settings/settings.ts";
+import { MAX_PEERS } from "../../cluster/placement/peer-list.ts";
 import { isDynomiteFile } from "../../conf/configuration.ts";
 import { logDiagnostic } from "../../conf/diagnostic.ts";
-import { MAX_PEERS } from "../../ring/placement/peer-list.ts";
 import { requireSecret } from "../../runtime/node/cluster/require-secret.ts";
 import { warnOfContainerMemory } from "../../runtime/node/container-memory.ts";
 import { listenWithStatsSettings } from "../../runtime/node/net/http-doors.ts";

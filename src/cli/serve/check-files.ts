@@ -2,9 +2,9 @@
 
 import { SILENT } from "../../base/logger.ts";
 import { Settings } from "../../base/settings/settings.ts";
+import { checkSecret } from "../../cluster/placement/topology.ts";
 import { clientListenersOf } from "../../conf/client-listeners.ts";
 import { isDynomiteFile } from "../../conf/configuration.ts";
-import { checkSecret } from "../../ring/placement/topology.ts";
 import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts";
 import { requireSecret } from "../../runtime/node/cluster/require-secret.ts";
 import { checkDataFolder } from "../../runtime/node/disk/data-folder.ts";

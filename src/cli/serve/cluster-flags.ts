@@ -2,6 +2,19 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { type HostPort, parseHostPort } from "../../base/host-port.ts";
+import {
+  type ClusterOptions,
+  DISTRIBUTIONS,
+  type Distribution,
+  MAX_REPLICAS,
+} from "../../cluster/placement/cluster-options.ts";
+import {
+  splitAddresses,
+  splitPeers,
+  splitSlices,
+} from "../../cluster/placement/cluster-readers.ts";
+import { readPeerList } from "../../cluster/placement/peer-list.ts";
+import { splitSeeds } from "../../cluster/placement/seed.ts";
 import type { HashName } from "../../codec/hash.ts";
 import { advertisedHost } from "../../conf/advertised-host.ts";
 import { peerHostOf } from "../../conf/client-listeners.ts";
@@ -13,15 +26,6 @@ import type {
 } from "../../conf/configuration.ts";
 import { dnodeOf, securityOf } from "../../conf/dynomite-links.ts";
 import { SEED_PROVIDERS, type SeedSource, seedSourceOf } from "../../conf/seed-source.ts";
-import {
-  type ClusterOptions,
-  DISTRIBUTIONS,
-  type Distribution,
-  MAX_REPLICAS,
-} from "../../ring/placement/cluster-options.ts";
-import { splitAddresses, splitPeers, splitSlices } from "../../ring/placement/cluster-readers.ts";
-import { readPeerList } from "../../ring/placement/peer-list.ts";
-import { splitSeeds } from "../../ring/placement/seed.ts";
 import type { IncompleteCluster } from "../../runtime/node/cluster/complete-cluster.ts";
 import {
   type Given,

@@ -2,8 +2,8 @@
 // members.
 
 import type { Logger } from "../../base/logger.ts";
+import type { TopologyKeeper } from "../../cluster/membership/keeper.ts";
 import type { RingletNode } from "../../node-lifecycle/node.ts";
-import type { TopologyKeeper } from "../../ring/membership/keeper.ts";
 import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 
 /**

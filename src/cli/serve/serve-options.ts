@@ -14,6 +14,8 @@ import {
   settingNames,
 } from "../../base/settings/setting-table.ts";
 import { parseSetting, SettingError } from "../../base/settings/settings.ts";
+import { readPeerList } from "../../cluster/placement/peer-list.ts";
+import { buildTopology } from "../../cluster/placement/topology.ts";
 import type { ListenerChoice } from "../../conf/client-listeners.ts";
 import { CLUSTER_FLAGS } from "../../conf/cluster-settings.ts";
 import type { Configuration, ConfiguredEntry } from "../../conf/configuration.ts";
@@ -21,8 +23,6 @@ import { type Diagnostic, warningOf } from "../../conf/diagnostic.ts";
 import { disabledByAny } from "../../conf/disabled-lists.ts";
 import { isFromFlag } from "../../conf/node-configuration.ts";
 import type { RedisFileNames } from "../../conf/redis/redis-configuration.ts";
-import { readPeerList } from "../../ring/placement/peer-list.ts";
-import { buildTopology } from "../../ring/placement/topology.ts";
 import type { IncompleteCluster } from "../../runtime/node/cluster/complete-cluster.ts";
 import { KEY_VARIABLE, PASSWORD_VARIABLE } from "../arguments/environment.ts";
 import { FLAGS, SERVE_FLAGS } from "../arguments/flags.ts";

@@ -1,8 +1,8 @@
 // Formats the section of `ringlet status` about the backup of a strict cluster.
 
 import { age } from "../../base/ages.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import { clientAddressOf } from "../../health/cluster-facts.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
 import { wrap } from "../output/wrap.ts";
 import { count } from "./member-cells.ts";
 import { bytesText } from "./notes.ts";

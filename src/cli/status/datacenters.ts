@@ -1,8 +1,8 @@
 // Describes the replication between datacenters, for `ringlet status` and the console.
 
-import { type DatacenterLag, SLOW_LINK_REMEDY } from "../../ring/peers/lag-report.ts";
-import { isLagging } from "../../ring/report/lag-texts.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
+import { type DatacenterLag, SLOW_LINK_REMEDY } from "../../cluster/peers/lag-report.ts";
+import { isLagging } from "../../cluster/report/lag-texts.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 
 export const LAG_LEGEND =
   "the age of the oldest write, in either direction, that is not known to have arrived.";

@@ -1,9 +1,9 @@
 // Formats the health of a cluster for `ringlet status` and the console.
 
+import type { Tolerance } from "../../cluster/report/tolerance.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import { nounOf } from "../../health/cluster-facts.ts";
 import type { Health } from "../../health/status.ts";
-import type { Tolerance } from "../../ring/report/tolerance.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
 import type { Colour, Paint } from "../output/colours.ts";
 import { wrap } from "../output/wrap.ts";
 import { count } from "./member-cells.ts";

@@ -1,6 +1,6 @@
 // Formatting helpers shared by the tables of `ringlet ring` and `ringlet status`.
 
-import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
+import type { MemberDescription, RingDescription } from "../../cluster/report/view.ts";
 import type { Colour, Paint } from "../output/colours.ts";
 import type { TableOptions } from "../output/text-table.ts";
 

@@ -3,15 +3,15 @@
 import { age } from "../../base/ages.ts";
 import { capitalised } from "../../base/capitalised.ts";
 import { percent } from "../../base/quantity-texts.ts";
-import type { DescribedGroup, DescribedGroupMember } from "../../group/status/described-group.ts";
-import type { DescribedShards, DescribedSplit } from "../../group/status/described-shards.ts";
-import { isSilent } from "../../health/cluster-facts.ts";
-import type { ChangeUnderWay } from "../../ring/membership/keeper-parts.ts";
+import type { ChangeUnderWay } from "../../cluster/membership/keeper-parts.ts";
 import type {
   AutopilotDescription,
   MemberDescription,
   RingDescription,
-} from "../../ring/report/view.ts";
+} from "../../cluster/report/view.ts";
+import type { DescribedGroup, DescribedGroupMember } from "../../group/status/described-group.ts";
+import type { DescribedShards, DescribedSplit } from "../../group/status/described-shards.ts";
+import { isSilent } from "../../health/cluster-facts.ts";
 import { count } from "./member-cells.ts";
 
 /** Describes a membership change in progress. `now` is in ms since the epoch. */

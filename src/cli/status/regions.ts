@@ -1,13 +1,13 @@
 // Formats the output of `ringlet status` for the regions of regionalObject().
 
 import { shellWord } from "../../base/shell-word.ts";
-import { regionState } from "../../health/clauses.ts";
-import { clusterHealth } from "../../health/status.ts";
 import type {
   MemberDescription,
   RegionsDescription,
   RingDescription,
-} from "../../ring/report/view.ts";
+} from "../../cluster/report/view.ts";
+import { regionState } from "../../health/clauses.ts";
+import { clusterHealth } from "../../health/status.ts";
 import type { Paint } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";

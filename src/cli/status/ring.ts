@@ -5,7 +5,7 @@ import type {
   AutopilotDescription,
   MemberDescription,
   RingDescription,
-} from "../../ring/report/view.ts";
+} from "../../cluster/report/view.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";

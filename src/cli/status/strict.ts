@@ -1,9 +1,9 @@
 // Formats the section of `ringlet status` about strict databases.
 
 import { age } from "../../base/ages.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import type { DescribedGroup, DescribedGroupMember } from "../../group/status/described-group.ts";
 import { clientAddressOf } from "../../health/cluster-facts.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";

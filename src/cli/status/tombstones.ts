@@ -2,7 +2,7 @@
 
 import { age } from "../../base/ages.ts";
 import { shellWord } from "../../base/shell-word.ts";
-import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
+import type { MemberDescription, RingDescription } from "../../cluster/report/view.ts";
 import { wrap } from "../output/wrap.ts";
 
 /** Shows how many tombstones the node holds, why they are not freed, and how to free them. */

@@ -6,7 +6,7 @@ import { ownValue } from "../../base/own-value.ts";
 import { LISTEN_FLAGS } from "../../base/settings/listen-flags.ts";
 import { confKeyOf } from "../../base/settings/setting.ts";
 import { SETTINGS, type SettingValues, settingNames } from "../../base/settings/setting-table.ts";
-import { shown } from "../../ring/placement/seed.ts";
+import { shown } from "../../cluster/placement/seed.ts";
 import type { ListenerChoice } from "../client-listeners.ts";
 import { AUTOPILOT_FLAGS, CLUSTER_FLAGS } from "../cluster-settings.ts";
 import type { ConfiguredEntry } from "../configuration.ts";

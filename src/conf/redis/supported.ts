@@ -11,7 +11,7 @@ import {
   settingNames,
 } from "../../base/settings/setting-table.ts";
 import { parseSetting, SettingError } from "../../base/settings/settings.ts";
-import { shown } from "../../ring/placement/seed.ts";
+import { shown } from "../../cluster/placement/seed.ts";
 import { parsePercentiles } from "../../server/latency/percentiles.ts";
 import { eventLetters } from "../../server/messages/event-classes.ts";
 import {

@@ -1,6 +1,6 @@
 // Decides which members get a link to their console.
 
-import type { MemberDescription } from "../../ring/report/view.ts";
+import type { MemberDescription } from "../../cluster/report/view.ts";
 
 type Linked = Pick<MemberDescription, "index" | "consoleUrl">;
 

@@ -1,9 +1,9 @@
 // The replication lag to each other datacenter.
 
 import { LAG_LEGEND, lagNotes, membersUp } from "../../cli/status/datacenters.ts";
-import type { DatacenterLag } from "../../ring/peers/lag-report.ts";
-import { isLagging, lagText } from "../../ring/report/lag-texts.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
+import type { DatacenterLag } from "../../cluster/peers/lag-report.ts";
+import { isLagging, lagText } from "../../cluster/report/lag-texts.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import { Card, Table } from "../parts.tsx";
 
 export function Datacenters({ ring }: { ring: RingDescription }) {

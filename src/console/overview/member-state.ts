@@ -1,7 +1,7 @@
 // How the drawing and the table label a member.
 
+import type { MemberDescription } from "../../cluster/report/view.ts";
 import { isSilent } from "../../health/cluster-facts.ts";
-import type { MemberDescription } from "../../ring/report/view.ts";
 
 export interface ShownState {
   readonly text: string;

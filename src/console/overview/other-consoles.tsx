@@ -1,6 +1,6 @@
 // Links to the consoles of other members.
 
-import type { RingDescription } from "../../ring/report/view.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import { consoleUrlOf } from "./console-url.ts";
 
 /** Suggests the other consoles, for a page whose own node does not respond. */

@@ -1,7 +1,7 @@
 // Draws each datacenter as concentric rings: one ring per rack, and one arc per member.
 
 import { percent } from "../../base/quantity-texts.ts";
-import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
+import type { MemberDescription, RingDescription } from "../../cluster/report/view.ts";
 import { Card } from "../parts.tsx";
 import { numberOf, stateOf } from "./member-state.ts";
 

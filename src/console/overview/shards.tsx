@@ -2,8 +2,8 @@
 
 import { age } from "../../base/ages.ts";
 import { cleanupNotes, splitNote } from "../../cli/status/notes.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import { clientAddressOf } from "../../health/cluster-facts.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
 import { formatBytes, formatCount } from "../format.ts";
 import { Card, Table } from "../parts.tsx";
 

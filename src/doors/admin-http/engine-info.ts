@@ -4,8 +4,8 @@
 import type { Backend } from "../../backend/backend.ts";
 import { uptimeMs } from "../../base/application-time.ts";
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
+import type { RingView } from "../../cluster/report/view.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
-import type { RingView } from "../../ring/report/view.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 
 export interface EngineInfoSource {

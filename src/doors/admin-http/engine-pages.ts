@@ -3,8 +3,8 @@
 
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import { LEVELS, parseLevel } from "../../ring/quorum/levels.ts";
-import { describeCluster, type RingView } from "../../ring/report/view.ts";
+import { LEVELS, parseLevel } from "../../cluster/quorum/levels.ts";
+import { describeCluster, type RingView } from "../../cluster/report/view.ts";
 import { SERVING_STATES } from "../../server/serving-state.ts";
 import { neighbourOf, parseLogLevel } from "./log-levels.ts";
 import { CHANGE_METHODS, type Page, READ_METHODS, type StatsSource, withRing } from "./page.ts";

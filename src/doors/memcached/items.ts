@@ -2,6 +2,7 @@
 // log of a strict database.
 
 import { RingletError } from "../../base/errors.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
 import {
   encodeOperation,
@@ -10,7 +11,6 @@ import {
   readOutcome,
 } from "../../commands/memcached/item-message.ts";
 import type { Origin } from "../../engine/origin.ts";
-import type { RingPort } from "../../ring/ring-api.ts";
 import type { RingCommands } from "../../ring/ring-commands.ts";
 import type { SessionLevels } from "../../server/client-state.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";

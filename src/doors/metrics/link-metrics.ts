@@ -1,8 +1,8 @@
 // Metrics of a member's links to its peers, including Dynomite nodes.
 
 import type { MetricRegistry, Sample } from "../../base/metrics.ts";
+import type { RingView } from "../../cluster/report/view.ts";
 import type { DnodeCounters } from "../../link/dnode/counters.ts";
-import type { RingView } from "../../ring/report/view.ts";
 import { samplesOf } from "./samples.ts";
 
 export function addLinkMetrics(metrics: MetricRegistry, ring: RingView): void {

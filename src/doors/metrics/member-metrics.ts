@@ -1,8 +1,8 @@
 // Metrics of membership gossip and failure detection.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
+import type { RingView } from "../../cluster/report/view.ts";
 import { HEALTH_STATES } from "../../gossip/failure-detector.ts";
-import type { RingView } from "../../ring/report/view.ts";
 import { perPeer } from "./samples.ts";
 
 export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void {

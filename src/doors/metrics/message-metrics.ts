@@ -1,7 +1,7 @@
 // Metrics of Pub/Sub.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
-import type { MessageLinks } from "../../ring/messages/message-links.ts";
+import type { MessageLinks } from "../../cluster/messages/message-links.ts";
 import type { Channels } from "../../server/messages/channels.ts";
 
 export function addMessageMetrics(

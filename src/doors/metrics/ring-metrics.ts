@@ -1,10 +1,10 @@
 // Metrics of a ring member: its own counters, and the state of every other member.
 
 import type { MetricRegistry, Sample } from "../../base/metrics.ts";
+import type { DatacenterLag } from "../../cluster/peers/lag-report.ts";
+import { MEMBER_STATES, type MemberView, type RingView } from "../../cluster/report/view.ts";
 import { FRAME, FRAME_FIRST_OF } from "../../link/frame.ts";
 import type { CrossTagCommands } from "../../ring/growth/cross-tag-commands.ts";
-import type { DatacenterLag } from "../../ring/peers/lag-report.ts";
-import { MEMBER_STATES, type MemberView, type RingView } from "../../ring/report/view.ts";
 import type { RingCounter } from "../../store/kernel/kernel-ring.ts";
 import { addLinkMetrics } from "./link-metrics.ts";
 import { addRepairMetrics } from "./repair-metrics.ts";

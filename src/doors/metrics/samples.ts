@@ -2,7 +2,7 @@
 
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Sample } from "../../base/metrics.ts";
-import type { MemberView, RingView } from "../../ring/report/view.ts";
+import type { MemberView, RingView } from "../../cluster/report/view.ts";
 
 /** Returns one sample per entry of `counts`, with the entry's key as the label value. */
 export const samplesOf = (label: string, counts: Readonly<Record<string, number>>): Sample[] =>

@@ -1,12 +1,12 @@
 /** Lists the paths that the commands of a member's clients take, each with its probe. */
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import type { ReplicaSet } from "../../cluster/placement/topology.ts";
+import { canStoreAt, isDiskOutdone } from "../../cluster/report/tolerance.ts";
+import type { RingView } from "../../cluster/report/view.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import type { Origin } from "../../engine/origin.ts";
 import type { RingletNode } from "../../node-lifecycle/node.ts";
-import type { ReplicaSet } from "../../ring/placement/topology.ts";
-import { canStoreAt, isDiskOutdone } from "../../ring/report/tolerance.ts";
-import type { RingView } from "../../ring/report/view.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { CHEAP_READ } from "../../server/shards/all-shards.ts";
 import { NOBODY } from "../../server/shards/calls.ts";

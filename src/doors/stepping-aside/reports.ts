@@ -4,10 +4,10 @@
  * reports in return. Release 0.8.0 ignores the request, so its members never confirm that they serve.
  */
 import type { Runtime } from "../../base/runtime.ts";
+import { type Member, memberName } from "../../cluster/placement/member.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { encodeRequest } from "../../link/host-frame.ts";
-import { type Member, memberName } from "../../ring/placement/member.ts";
 import type { Ring } from "../../ring/ring.ts";
-import { REQUEST_KIND } from "../../ring/ring-api.ts";
 import type { Report } from "./verdict.ts";
 
 const INTERVAL_MS = 400;

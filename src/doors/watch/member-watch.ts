@@ -1,7 +1,7 @@
 /** Connects the watch over a member's clients to the state of its ring and its strict databases. */
 
+import type { Member } from "../../cluster/placement/member.ts";
 import { beatOf } from "../../link/beat.ts";
-import type { Member } from "../../ring/placement/member.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { type Served, watchRules } from "../node-health.ts";

@@ -4,7 +4,7 @@
  */
 import type { QueueProgress } from "../../base/bottlenecks.ts";
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
-import type { RingView } from "../../ring/report/view.ts";
+import type { RingView } from "../../cluster/report/view.ts";
 
 /** The writes since the previous sample. */
 export interface WaitSample {

@@ -4,7 +4,7 @@
 import { UnsafeCutover } from "../../backup/migration-errors.ts";
 import { MARKER_KEY } from "../../backup/migration-marker.ts";
 import type { HostPort } from "../../base/host-port.ts";
-import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
+import type { MemberDescription, RingDescription } from "../../cluster/report/view.ts";
 import { clearInterval, type RealTimer, setInterval } from "../../runtime/node/real-time.ts";
 import { clientAddressOf, describeCluster, identityOf, selfOf } from "./members.ts";
 import { SideConnection } from "./side-connection.ts";

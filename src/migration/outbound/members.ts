@@ -2,8 +2,8 @@
 // can continue at another one.
 
 import { formatHostPort, type HostPort, parseHostPort } from "../../base/host-port.ts";
+import type { MemberDescription, RingDescription } from "../../cluster/report/view.ts";
 import { stringOf } from "../../codec/resp-value.ts";
-import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import { type Endpoint, SideConnection, Unavailable } from "./side-connection.ts";
 
 /** Resolves to undefined for a standalone node. */

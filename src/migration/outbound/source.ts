@@ -2,8 +2,8 @@
 
 import { MigrationError } from "../../backup/migration-errors.ts";
 import { MARKER_KEY, readMarker } from "../../backup/migration-marker.ts";
+import type { RingDescription } from "../../cluster/report/view.ts";
 import { numberOf } from "../../native-snapshot/commands/reply-values.ts";
-import type { RingDescription } from "../../ring/report/view.ts";
 import { countDatabases } from "../../store/count-databases.ts";
 import { ChangeStream } from "./change-stream.ts";
 import { ChangedKeys } from "./changed-keys.ts";

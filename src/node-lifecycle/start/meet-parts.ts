@@ -3,7 +3,7 @@ import type { HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
-import type { Joined } from "../../ring/membership/joiner.ts";
+import type { Joined } from "../../cluster/membership/joiner.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import type { ClusterParts } from "../membership.ts";

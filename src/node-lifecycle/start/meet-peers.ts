@@ -8,29 +8,28 @@ import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import { sleep } from "../../base/sleep.ts";
-import type { HelloFacts } from "../../link/link.ts";
-import type { TopologyDocument } from "../../ring/membership/document.ts";
+import type { TopologyDocument } from "../../cluster/membership/document.ts";
 import {
   foundingTopology,
   racksPerDatacenter,
   type Verdict,
   verdictOn,
-} from "../../ring/membership/founding.ts";
-import { isRefusedForNow, type Joined } from "../../ring/membership/joiner.ts";
-import { PeerSurvey, type Sighting } from "../../ring/membership/peer-survey.ts";
+} from "../../cluster/membership/founding.ts";
+import { isRefusedForNow, type Joined } from "../../cluster/membership/joiner.ts";
+import { PeerSurvey, type Sighting } from "../../cluster/membership/peer-survey.ts";
 import {
   keepSharedSettings,
   keepTopology,
   type PersistedTopology,
-} from "../../ring/membership/persisted.ts";
-import type { SharedSettings } from "../../ring/membership/shared-settings.ts";
-import type { ClusterOptions } from "../../ring/placement/cluster-options.ts";
+} from "../../cluster/membership/persisted.ts";
+import type { SharedSettings } from "../../cluster/membership/shared-settings.ts";
+import type { ClusterOptions } from "../../cluster/placement/cluster-options.ts";
 import {
   layoutWarnings,
   misplacedIn,
   placeToJoin,
   rackOfMachine,
-} from "../../ring/placement/peer-layout.ts";
+} from "../../cluster/placement/peer-layout.ts";
 import {
   findAt,
   type ListedPeer,
@@ -38,7 +37,8 @@ import {
   namesOf,
   type PeerList,
   readPeerList,
-} from "../../ring/placement/peer-list.ts";
+} from "../../cluster/placement/peer-list.ts";
+import type { HelloFacts } from "../../link/link.ts";
 import type { Ring } from "../../ring/ring.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";

@@ -6,14 +6,14 @@
 import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import { addressKey, formatHostPort, type HostPort, isAnywhere } from "../../base/host-port.ts";
+import { readDocument } from "../../cluster/membership/document.ts";
+import type { AddressSearch } from "../../cluster/membership/member-search.ts";
+import { memberIn } from "../../cluster/membership/peer-survey.ts";
+import { keepTopology, type PersistedTopology } from "../../cluster/membership/persisted.ts";
+import { readAddresses } from "../../cluster/peers/persisted-records.ts";
+import { buildTopology } from "../../cluster/placement/topology.ts";
 import { asFormer, isFormer } from "../../link/former-address.ts";
 import type { HelloFacts } from "../../link/link.ts";
-import { readDocument } from "../../ring/membership/document.ts";
-import type { AddressSearch } from "../../ring/membership/member-search.ts";
-import { memberIn } from "../../ring/membership/peer-survey.ts";
-import { keepTopology, type PersistedTopology } from "../../ring/membership/persisted.ts";
-import { readAddresses } from "../../ring/peers/persisted-records.ts";
-import { buildTopology } from "../../ring/placement/topology.ts";
 import type { MeetClusterParts } from "./meet-parts.ts";
 import { forgetAddresses, surveyOnce } from "./meet-peers.ts";
 

@@ -5,16 +5,20 @@
 import { type Advice, flagName } from "../../base/advice.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { canonicalStrict } from "../../base/settings/strict-value.ts";
-import type { HashName } from "../../codec/hash.ts";
-import type { HelloFacts } from "../../link/link.ts";
-import { readDocument } from "../../ring/membership/document.ts";
-import type { Sighting } from "../../ring/membership/peer-survey.ts";
+import { readDocument } from "../../cluster/membership/document.ts";
+import type { Sighting } from "../../cluster/membership/peer-survey.ts";
 import {
   type ClusterOptions,
   DEFAULT_HASH,
   SLOT_HASH_TAG,
-} from "../../ring/placement/cluster-options.ts";
-import { DEFAULT_REPLICAS, datacentersOf, type PeerList } from "../../ring/placement/peer-list.ts";
+} from "../../cluster/placement/cluster-options.ts";
+import {
+  DEFAULT_REPLICAS,
+  datacentersOf,
+  type PeerList,
+} from "../../cluster/placement/peer-list.ts";
+import type { HashName } from "../../codec/hash.ts";
+import type { HelloFacts } from "../../link/link.ts";
 
 /** What a node knows about the mode before it has met another node. */
 export interface ModeBasis {

@@ -2,8 +2,8 @@
 import { type Advice, flagName } from "../../base/advice.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
-import type { SharedSettings } from "../../ring/membership/shared-settings.ts";
-import type { Member } from "../../ring/placement/member.ts";
+import type { SharedSettings } from "../../cluster/membership/shared-settings.ts";
+import type { Member } from "../../cluster/placement/member.ts";
 import { QUORUM_LEVELS } from "./meet-peers.ts";
 
 type Placed = Pick<Member, "datacenter" | "rack">;

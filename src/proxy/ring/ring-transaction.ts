@@ -2,11 +2,11 @@
 // executor of their keys. Queued messages are published afterwards.
 
 import { latin1 } from "../../base/latin1.ts";
+import type { ReplicaSet } from "../../cluster/placement/topology.ts";
 import { arrayOf, errorReply } from "../../engine/encoded-replies.ts";
 import type { QueuedCommand } from "../../engine/transaction.ts";
 import { transactionTooLong, WatchedKeys } from "../../engine/transaction.ts";
 import type { KeyspaceCommand } from "../../ring/commands/local-commands.ts";
-import type { ReplicaSet } from "../../ring/placement/topology.ts";
 import type { RingKeyspace, SessionOptions } from "../../server/ring-keyspace.ts";
 import { wrongArity } from "../../store/command.ts";
 import type { CommandOrder } from "./ring-order.ts";

@@ -3,8 +3,8 @@
  * DBSIZE and SCAN. Each key is reported by exactly one of its replicas.
  */
 
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { GatherView } from "./gather-view.ts";
 
 export class ToldKeys {

@@ -10,15 +10,15 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { besideOf, type Member } from "../../cluster/placement/topology.ts";
+import { type ConsistencyLevel, neededToWrite } from "../../cluster/quorum/levels.ts";
+import { groupsOf, QuorumFailure, requireReach } from "../../cluster/quorum/quorum.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { NOT_TOLD } from "../../store/kernel/kernel-ring.ts";
 import type { Effect } from "../../store/replication/effect.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import { notHere } from "../commands/ring-error.ts";
-import { besideOf, type Member } from "../placement/topology.ts";
-import { type ConsistencyLevel, neededToWrite } from "../quorum/levels.ts";
-import { groupsOf, QuorumFailure, requireReach } from "../quorum/quorum.ts";
 import { framesOf } from "../quorum/replication-frames.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
 
 /** The backends that store the members' keys in proxy mode. */
 export interface FlushedServers {

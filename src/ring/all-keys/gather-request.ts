@@ -14,8 +14,8 @@
 //              The response is empty if keys are moving and the member has another version.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { Topology } from "../../cluster/placement/topology.ts";
 import { notHere } from "../commands/ring-error.ts";
-import type { Topology } from "../placement/topology.ts";
 import { GatherView } from "./gather-view.ts";
 
 /** A request to one member, without the view that is sent with it. */

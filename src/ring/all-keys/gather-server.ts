@@ -2,6 +2,7 @@
 // local keys that are assigned to this node.
 
 import { FieldWriter } from "../../base/fields.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { isMeant } from "../../commands/scan-options.ts";
 import type { Database, Entry } from "../../store/database.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -10,7 +11,6 @@ import type { Slicer } from "../../store/slices/slicer.ts";
 import type { Steps } from "../../store/slices/steps.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import { notHere } from "../commands/ring-error.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
 import { ToldKeys } from "./assigned-keys.ts";
 import {
   decodeGather,

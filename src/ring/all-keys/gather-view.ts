@@ -2,8 +2,8 @@
 // range, called its teller, is chosen so that no key is reported twice.
 
 import type { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { Member, ReplicaSet, Topology } from "../../cluster/placement/topology.ts";
 import { rangeUnreachable } from "../commands/ring-error.ts";
-import type { Member, ReplicaSet, Topology } from "../placement/topology.ts";
 
 /**
  * A snapshot of the readable members, taken when a command starts. It is sent to every member that

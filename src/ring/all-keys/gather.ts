@@ -6,6 +6,11 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader } from "../../base/fields.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { sleep } from "../../base/sleep.ts";
+import { hasSuccessor } from "../../cluster/placement/executors.ts";
+import { memberName } from "../../cluster/placement/member.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import { mayBeRead } from "../../cluster/quorum/quorum.ts";
+import { expiryOf, REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import type { ScanOptions } from "../../commands/scan-options.ts";
 import { isError } from "../../engine/encoded-replies.ts";
@@ -15,11 +20,6 @@ import { runNow } from "../../store/slices/steps.ts";
 import type { KeyFilter } from "../commands/client-command.ts";
 import type { RequestOptions } from "../commands/requests/execute-request.ts";
 import type { RingContext } from "../commands/ring-context.ts";
-import { hasSuccessor } from "../placement/executors.ts";
-import { memberName } from "../placement/member.ts";
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import { mayBeRead } from "../quorum/quorum.ts";
-import { expiryOf, REQUEST_KIND } from "../ring-api.ts";
 import { ToldKeys } from "./assigned-keys.ts";
 import {
   decodeScan,

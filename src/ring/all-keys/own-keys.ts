@@ -2,13 +2,13 @@
 // replies and cursors are those of gather.ts, which handles all other cases.
 
 import { fromLatin1 } from "../../base/latin1.ts";
+import type { ConsistencyLevel } from "../../cluster/quorum/levels.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import { readCursor, readScanOptions } from "../../commands/scan-options.ts";
 import { isError, itemEnd } from "../../engine/encoded-replies.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { RunOptions } from "../commands/local-commands.ts";
 import type { RingContext } from "../commands/ring-context.ts";
-import type { ConsistencyLevel } from "../quorum/levels.ts";
 import { SCAN_START, ScanCursors } from "./scan-cursor.ts";
 import { ScanWalk } from "./scan-walk.ts";
 import { needsWitnesses } from "./witnesses.ts";

@@ -12,7 +12,7 @@
  * to have enough marks. Members of older releases know only wide cursors and restart the scan at a
  * narrow one, so a scan that has received a wide cursor continues with wide cursors.
  */
-import { indexesIn, type Topology } from "../placement/topology.ts";
+import { indexesIn, type Topology } from "../../cluster/placement/topology.ts";
 
 /** A position in a scan of the whole ring. */
 export interface ScanPlace {

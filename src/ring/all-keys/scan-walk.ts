@@ -6,10 +6,11 @@
  *
  * At a quorum level, the witnesses of a member's keys come before its tellers (witnesses.ts).
  */
+
+import { digestOf } from "../../cluster/placement/digest.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import { rangeUnreachable } from "../commands/ring-error.ts";
-import { digestOf } from "../placement/digest.ts";
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
 import { GatherView } from "./gather-view.ts";
 import type { Witnesses } from "./witnesses.ts";
 

@@ -3,9 +3,9 @@
  * so that they meet the read level. A key that all of these replicas have is listed. A key that only some
  * of them have is read at the read level, like any other key, and is listed if it exists.
  */
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import { type ConsistencyLevel, neededReplicas } from "../quorum/levels.ts";
-import { groupsOf, requireReach, type Usable } from "../quorum/quorum.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import { type ConsistencyLevel, neededReplicas } from "../../cluster/quorum/levels.ts";
+import { groupsOf, requireReach, type Usable } from "../../cluster/quorum/quorum.ts";
 
 /** Returns true if one replica of each range is too few for a level. */
 export const needsWitnesses = (sets: readonly ReplicaSet[], level: ConsistencyLevel): boolean =>

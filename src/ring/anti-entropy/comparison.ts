@@ -12,11 +12,11 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { type LeafSet, leafSet } from "../../cluster/placement/leaf-set.ts";
+import type { Range } from "../../cluster/placement/ranges.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeWrite, type WriteFrame } from "../../link/frame.ts";
 import { framesOf } from "../catch-up/copies.ts";
-import { type LeafSet, leafSet } from "../placement/leaf-set.ts";
-import type { Range } from "../placement/ranges.ts";
 import {
   badAnswer,
   type CompareRequest,

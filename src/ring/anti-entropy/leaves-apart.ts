@@ -3,8 +3,8 @@
  * needs only those leaves from the next replica.
  */
 import { RingletError } from "../../base/errors.ts";
-import { type LeafSet, leafSet } from "../placement/leaf-set.ts";
-import { MIN_LEAF_BITS, type Range } from "../placement/ranges.ts";
+import { type LeafSet, leafSet } from "../../cluster/placement/leaf-set.ts";
+import { MIN_LEAF_BITS, type Range } from "../../cluster/placement/ranges.ts";
 import { Comparison } from "./comparison.ts";
 import { NEVER, type ReplicaRecords } from "./replica-records.ts";
 

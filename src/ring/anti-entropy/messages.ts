@@ -22,8 +22,8 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { RANGE } from "../../base/layouts/routing.ts";
+import { decodeLeaves, encodeLeaves, type LeafSet } from "../../cluster/placement/leaf-set.ts";
 import { concat } from "../../codec/concat.ts";
-import { decodeLeaves, encodeLeaves, type LeafSet } from "../placement/leaf-set.ts";
 import type { AppliedRecords, Place } from "./replica-records.ts";
 
 export const VERDICT = {

@@ -1,7 +1,8 @@
 /** The interface through which a comparison reads a replica's digests, entries and records. */
+
+import type { LeafSet } from "../../cluster/placement/leaf-set.ts";
 import { encodeWrite, FRAME, frameHead } from "../../link/frame.ts";
 import { AUX_LEFT_OUT } from "../../store/kernel/kernel-ring.ts";
-import type { LeafSet } from "../placement/leaf-set.ts";
 
 /** The sums of a range's leaves, each as its lower and upper half, and their total. */
 export interface RangeSums {

@@ -3,6 +3,8 @@ import { RingletError } from "../../base/errors.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
+import type { LeafSet } from "../../cluster/placement/leaf-set.ts";
+import { leafBitsFor } from "../../cluster/placement/ranges.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeWrite, FRAME, FRAME_FLAG } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -11,8 +13,6 @@ import { ANY_LINK } from "../../store/kernel/kernel-ring.ts";
 import { splitFrames, takeEncoded } from "../../store/replication/state-frames.ts";
 import { TablePages } from "../../store/replication/table-pages.ts";
 import { framesOf, type RecordPages } from "../catch-up/copies.ts";
-import type { LeafSet } from "../placement/leaf-set.ts";
-import { leafBitsFor } from "../placement/ranges.ts";
 import {
   type AppliedRecords,
   isLargeKeyFrame,

@@ -8,12 +8,12 @@
 import { FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import type { RingLinks } from "../../cluster/peers/ring-links.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { encodeRequest } from "../../link/host-frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { AwaitedCounts } from "../../store/waits/key-waits.ts";
-import type { RingLinks } from "../peers/ring-links.ts";
-import type { Member } from "../placement/topology.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
 import {
   type BlockedMessage,
   readBlockedMessages,

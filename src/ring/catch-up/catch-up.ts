@@ -19,14 +19,15 @@
  * replicas report their newest stamps, which bound those writes: any majority of them includes a
  * member of every quorum that this node was part of.
  */
+
+import { type Member, type ReplicaSet, takersOf } from "../../cluster/placement/topology.ts";
+import { isMajority } from "../../cluster/quorum/levels.ts";
 import { LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
-import { type Member, type ReplicaSet, takersOf } from "../placement/topology.ts";
-import { isMajority } from "../quorum/levels.ts";
 import { isKeeper, type PeerState } from "./peer-state.ts";
 
 export type { PeerState } from "./peer-state.ts";
 
-import { type StampRange, spanOf } from "../stamps/stamp-range.ts";
+import { type StampRange, spanOf } from "../../cluster/stamps/stamp-range.ts";
 
 /**
  * The extent of the loss if a range started while most replicas had no data, although a member

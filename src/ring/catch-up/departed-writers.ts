@@ -5,10 +5,11 @@
  * peer keeps writing to the other replicas, and stores hints for this node. Those hints are lost when
  * the peer is removed, so this node must fetch the writes from the other replicas again.
  */
+
+import type { Peers } from "../../cluster/peers/peers.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import { LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { Member } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
 import type { CatchUp } from "./catch-up.ts";
 
 export interface DepartedWritersParts {

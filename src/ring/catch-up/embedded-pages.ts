@@ -2,6 +2,10 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
+import type { LeafSet } from "../../cluster/placement/leaf-set.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import { takersOf } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeFloor, decodeWrite, FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -10,10 +14,6 @@ import { ANY_LINK, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import { type Applied, applyFrame } from "../../store/replication/apply.ts";
 import { RecordFeed } from "../../store/replication/record-feed.ts";
 import { type PagePlace, type TablePage, TablePages } from "../../store/replication/table-pages.ts";
-import type { LeafSet } from "../placement/leaf-set.ts";
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import { takersOf } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
 import { framesOf, type RecordPages } from "./copies.ts";
 import { leavesIn, PAGE_FLAG, WANTED_KEYS } from "./moving-request.ts";
 import { PAGE_FORMAT } from "./page-format.ts";

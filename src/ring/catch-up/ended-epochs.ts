@@ -8,10 +8,10 @@
  * the epoch, over the same link, before any acknowledgement of a write that the copy has missed.
  */
 import type { Runtime } from "../../base/runtime.ts";
+import type { NodeState } from "../../cluster/peers/node-state.ts";
+import type { Peer } from "../../cluster/peers/peers.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import type { NodeState } from "../peers/node-state.ts";
-import type { Peer } from "../peers/peers.ts";
-import type { RingPort } from "../ring-api.ts";
 
 export interface EndedEpochsParts {
   readonly runtime: Pick<Runtime, "monotonic">;

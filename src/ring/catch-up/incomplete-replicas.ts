@@ -4,9 +4,9 @@
  * and answers alone if no complete replica is available.
  */
 import type { Runtime } from "../../base/runtime.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
+import type { Peers } from "../../cluster/peers/peers.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 
 export interface IncompleteReplicasParts {
   readonly ring: Pick<RingPort, "topology" | "sets" | "isReadable" | "isDoubted" | "claims">;

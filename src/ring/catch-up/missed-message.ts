@@ -5,7 +5,7 @@
  *   0 u64 oldest stamp   8 u64 newest stamp
  */
 import { RingletError } from "../../base/errors.ts";
-import type { StampRange } from "../stamps/stamp-range.ts";
+import type { StampRange } from "../../cluster/stamps/stamp-range.ts";
 
 const BODY_BYTES = 16;
 

@@ -7,9 +7,9 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { RANGE } from "../../base/layouts/routing.ts";
+import { decodeLeaves, encodeLeaves, type LeafSet } from "../../cluster/placement/leaf-set.ts";
 import { concat } from "../../codec/concat.ts";
 import { LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
-import { decodeLeaves, encodeLeaves, type LeafSet } from "../placement/leaf-set.ts";
 import { PAGE_FORMAT } from "./page-format.ts";
 
 /** `busy` means that clients are using the cluster. */

@@ -12,6 +12,7 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import { concat } from "../../codec/concat.ts";
 import { badFrame, decodeBatch, decodeWrite, FRAME_BYTES, view } from "../../link/frame.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
@@ -23,7 +24,6 @@ import { executedFrames, NO_BALLOT } from "../quorum/executed-frames.ts";
 import type { RestoredBatch } from "../quorum/host-frames.ts";
 import { maxBatchBytes } from "../quorum/replication-frames.ts";
 import { omittedBytes, restoreValue, withWrites } from "../quorum/short-writes.ts";
-import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
 import { oldestOf } from "./oldest.ts";
 

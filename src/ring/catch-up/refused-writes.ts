@@ -8,10 +8,10 @@
 import { RingletError } from "../../base/errors.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
-import type { Member } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
 import type { Copies } from "./copies.ts";
 import { movingRequest } from "./moving-request.ts";
 import type { RangeComparer } from "./remote-comparisons.ts";

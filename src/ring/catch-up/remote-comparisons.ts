@@ -7,10 +7,10 @@
  * REQUEST_KIND.compareLocally and its response are empty.
  */
 import { RingletError } from "../../base/errors.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { LeafSet } from "../placement/leaf-set.ts";
-import type { Member } from "../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
+import type { Peers } from "../../cluster/peers/peers.ts";
+import type { LeafSet } from "../../cluster/placement/leaf-set.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import type { Copy } from "./catch-up.ts";
 
 /** The part of anti-entropy that catching up uses. */

@@ -7,9 +7,9 @@
  * first. The order only saves traffic. Two members that go at the same time still get correct data.
  */
 import type { Runtime } from "../../base/runtime.ts";
-import type { Peer, Peers } from "../peers/peers.ts";
-import type { Member } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
+import type { Peer, Peers } from "../../cluster/peers/peers.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 
 export interface RemoteTurnsParts {
   readonly ring: Pick<RingPort, "topology" | "isFenced">;

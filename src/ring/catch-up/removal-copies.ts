@@ -4,11 +4,11 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { Peers } from "../../cluster/peers/peers.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
 import type { LinkSession } from "../../link/link.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { applyRemovals } from "../../store/replication/removals.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { Member } from "../placement/topology.ts";
 import type { Copies } from "./copies.ts";
 import { movingRequest } from "./moving-request.ts";
 

@@ -9,6 +9,8 @@ import { RingletError } from "../../base/errors.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { sleep } from "../../base/sleep.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import { concat } from "../../codec/concat.ts";
 import { FRAME, frameHead, frameKey, frameLength } from "../../link/frame.ts";
 import type { FollowedKeys } from "../../store/changes/followers.ts";
@@ -20,8 +22,6 @@ import {
 } from "../../store/changes/streams.ts";
 import { GatherView } from "../all-keys/gather-view.ts";
 import { rangeUnreachable } from "../commands/ring-error.ts";
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import { decodeChangesResponse, encodeChangesRequest, identityOfFollowed } from "./messages.ts";
 import { ReplicaReports, type ReportListener } from "./replica-reports.ts";
 import { QUIET_MS } from "./server.ts";

@@ -11,11 +11,11 @@
 import { latin1 } from "../../base/latin1.ts";
 import { AUX } from "../../base/layouts/frames.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { besideOf, type Member, type ReplicaSet } from "../../cluster/placement/topology.ts";
+import { neededReplicas } from "../../cluster/quorum/levels.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import { frameHead, frameKey } from "../../link/frame.ts";
 import { kindOfChange, stampCounterOf, stampTimeOf } from "../../store/changes/change.ts";
-import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
-import { neededReplicas } from "../quorum/levels.ts";
-import type { RingPort } from "../ring-api.ts";
 import { VISIBLE_TO, type Visibility } from "./visibility.ts";
 
 export interface ReportListener {

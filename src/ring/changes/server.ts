@@ -3,10 +3,10 @@
  * members do not store. The other members use long polling (see ChangeRelay).
  */
 import type { Runtime } from "../../base/runtime.ts";
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import { concat } from "../../codec/concat.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
-import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import { type ChangesResponse, decodeChangesRequest, encodeChangesResponse } from "./messages.ts";
 
 export interface ChangeServerParts {

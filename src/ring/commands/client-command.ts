@@ -1,10 +1,10 @@
 /** Types for the client commands that the ring routes. */
 
+import { type ConsistencyLevel, LEVELS } from "../../cluster/quorum/levels.ts";
 import type { ForwardedRun } from "../../engine/kernel-driver.ts";
 import type { Origin } from "../../engine/origin.ts";
 import { CONNECTION } from "../../store/kernel/kernel.ts";
 import type { IndexReader, ReadableKeys } from "../../store/search/index-reader.ts";
-import { type ConsistencyLevel, LEVELS } from "../quorum/levels.ts";
 import type { EntryQueue } from "./batches/entry-queue.ts";
 
 export type KeyFilter = (key: Uint8Array) => boolean;

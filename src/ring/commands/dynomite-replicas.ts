@@ -1,7 +1,7 @@
 // The interface through which the ring runs commands on keys that have a replica on a Dynomite
 // node.
 
-import type { ReplicaSet } from "../placement/topology.ts";
+import type { ReplicaSet } from "../../cluster/placement/topology.ts";
 import type { ReplicaCommand } from "./requests/own-copy.ts";
 
 /** Runs commands on such keys. Dynomite nodes do not support stamps. */

@@ -2,9 +2,9 @@
 // started an iteration must continue it. Any other member would start again.
 
 import { latin1 } from "../../base/latin1.ts";
+import { indexesIn, type Member } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import { Walker } from "../../store/walker.ts";
-import { indexesIn, type Member } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
 import type { ReplicaCommand } from "./requests/own-copy.ts";
 
 /** The maximum length of a valid cursor, in bytes. */

@@ -4,7 +4,7 @@
 import { type Advice, flagName } from "../../base/advice.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import type { ReplicaSet } from "../placement/topology.ts";
+import type { ReplicaSet } from "../../cluster/placement/topology.ts";
 
 /** More than the headers of a frame, a record and an element need together. */
 const HEADERS_BYTES = 1024;

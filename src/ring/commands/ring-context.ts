@@ -1,8 +1,8 @@
 /** The dependencies that the classes which run commands in a ring share. */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import type { RingPort } from "../ring-api.ts";
 import type { CommandTable, LocalCommands } from "./local-commands.ts";
 import type { EmbeddedCopy } from "./requests/embedded-copy.ts";
 import type { OwnCopy } from "./requests/own-copy.ts";

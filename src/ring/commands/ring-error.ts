@@ -3,12 +3,12 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import { UNKNOWN } from "../../base/outcome-texts.ts";
+import { memberName } from "../../cluster/placement/member.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import { errorText } from "../../engine/error-text.ts";
 import { RingRefusal } from "../../store/command.ts";
 import type { OutOfMemory } from "../../store/embedded-store.ts";
-import { memberName } from "../placement/member.ts";
-import type { Member } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
 
 /** Returns the text of an error reply, starting with its error code. */
 export function ringErrorText(error: RingletError): string {

@@ -5,11 +5,11 @@
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { keywordOf } from "../../base/latin1.ts";
+import { isSameSet, ownersOfAll } from "../../cluster/command-keys.ts";
+import type { ReplicaSet } from "../../cluster/placement/topology.ts";
 import { type CodeOf, withCode } from "../../commands/scripting/by-digest.ts";
 import { CommandError } from "../../store/command.ts";
-import type { ReplicaSet } from "../placement/topology.ts";
 import type { ClientCommand } from "./client-command.ts";
-import { isSameSet, ownersOfAll } from "./command-keys.ts";
 import type { DynomiteReplicas } from "./dynomite-replicas.ts";
 import type { PartRunner } from "./requests/part-runner.ts";
 import type { RingContext } from "./ring-context.ts";

@@ -6,13 +6,19 @@
  */
 import type { Advice } from "../../base/advice.ts";
 import { latin1 } from "../../base/latin1.ts";
+import {
+  isSameSet,
+  ownersOfAll,
+  patternsIn,
+  patternsStayIn,
+  type Route,
+} from "../../cluster/command-keys.ts";
+import type { ReplicaSet } from "../../cluster/placement/topology.ts";
+import type { ConsistencyLevel } from "../../cluster/quorum/levels.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { Command } from "../../store/command.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
-import type { ReplicaSet } from "../placement/topology.ts";
-import type { ConsistencyLevel } from "../quorum/levels.ts";
-import type { RingPort } from "../ring-api.ts";
-import { isSameSet, ownersOfAll, patternsIn, patternsStayIn, type Route } from "./command-keys.ts";
 import { isReplicated } from "./record-size.ts";
 
 export interface ScriptReachParts {

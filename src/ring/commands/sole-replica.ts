@@ -3,12 +3,12 @@
 // claim or frames. assembly/kernel/ring/coordinate/sole.ts does the same for the kernel's commands.
 
 import { rangeOf } from "../../base/find-keys.ts";
+import type { ReplicaSet } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type Command, runsScripts } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
-import type { ReplicaSet } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
 import { runKernelOf } from "./batches/run-kernel.ts";
 import { FIRST_KEY_OF_SCRIPT } from "./script-words.ts";
 

@@ -2,10 +2,10 @@
 // receives an unknown command, or a known command in an unsupported form.
 
 import { keywordOf } from "../../base/latin1.ts";
+import type { Member } from "../../cluster/placement/member.ts";
+import { memberName } from "../../cluster/placement/member.ts";
 import type { CommandTable, KeyspaceCommand } from "../commands/local-commands.ts";
 import { notWithDnode } from "../commands/ring-error.ts";
-import type { Member } from "../placement/member.ts";
-import { memberName } from "../placement/member.ts";
 
 /** Number of bytes in a Dynomite buffer (mbuf) that a key cannot use. */
 const BUFFER_OVERHEAD_BYTES = 65;

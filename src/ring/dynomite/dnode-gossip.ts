@@ -3,12 +3,12 @@
 
 import { isAnywhere } from "../../base/host-port.ts";
 import type { Timer } from "../../base/runtime.ts";
+import type { Peers } from "../../cluster/peers/peers.ts";
 import type { NodeCodec } from "../../codec/codec.ts";
 import { DEFAULT_MBUF_BYTES } from "../../codec/dnode-cipher.ts";
 import { GossipSender, maxGossipBytes } from "../../link/dnode/gossip-sender.ts";
 import { encryptsFor } from "../../link/dnode/peer-security.ts";
 import type { LinkHub } from "../../link/hub.ts";
-import type { Peers } from "../peers/peers.ts";
 import type { RingParts } from "../ring-parts.ts";
 import { Gossip } from "./gossip.ts";
 

@@ -3,12 +3,12 @@
 // replica's value has not changed since it was read.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import { isMajority } from "../../cluster/quorum/levels.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import type { DynomiteFacts } from "../../store/other-engines.ts";
 import type { ReplicaCommand } from "../commands/requests/own-copy.ts";
 import type { RingContext } from "../commands/ring-context.ts";
-import type { Member } from "../placement/topology.ts";
-import { isMajority } from "../quorum/levels.ts";
 
 export interface DnodeRepairParts {
   readonly context: RingContext;

@@ -4,6 +4,10 @@
 // enough replies are equal.
 
 import { RingletError } from "../../base/errors.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import { countsEveryDatacenter, neededReplicas } from "../../cluster/quorum/levels.ts";
+import { QuorumFailure } from "../../cluster/quorum/quorum.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { isBlind, isRemoval } from "../commands/blind-writes.ts";
 import type { DynomiteReplicas } from "../commands/dynomite-replicas.ts";
 import { KeyOrder } from "../commands/key-order.ts";
@@ -11,11 +15,7 @@ import { encodeExecute } from "../commands/requests/execute-request.ts";
 import type { OwnCopy, ReplicaCommand, Run } from "../commands/requests/own-copy.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import { notWithDnode } from "../commands/ring-error.ts";
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import { countsEveryDatacenter, neededReplicas } from "../quorum/levels.ts";
-import { QuorumFailure } from "../quorum/quorum.ts";
 import { framesOf } from "../quorum/replication-frames.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
 import { requireTakenByDynomite } from "./dnode-commands.ts";
 import { DnodeRepair } from "./dnode-repair.ts";
 import { agreed, inProtocol } from "./dnode-replies.ts";

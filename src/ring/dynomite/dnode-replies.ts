@@ -2,11 +2,11 @@
 // the replies are compared by content, as Dynomite itself does.
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
+import type { ConsistencyLevel } from "../../cluster/quorum/levels.ts";
+import { QuorumFailure } from "../../cluster/quorum/quorum.ts";
 import { concat } from "../../codec/concat.ts";
 import { isError, itemsOf } from "../../engine/encoded-replies.ts";
 import type { ReplicaCommand } from "../commands/requests/own-copy.ts";
-import type { ConsistencyLevel } from "../quorum/levels.ts";
-import { QuorumFailure } from "../quorum/quorum.ts";
 
 /**
  * Resolves to the first reply on which `need` replicas agree. If all replicas have responded

@@ -7,6 +7,9 @@
 
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { Peer, Peers } from "../../cluster/peers/peers.ts";
+import { type Member, memberName, moveMember } from "../../cluster/placement/member.ts";
+import type { Topology } from "../../cluster/placement/topology.ts";
 import {
   GOSSIP_DOWN,
   GOSSIP_JOINING,
@@ -19,9 +22,6 @@ import {
 } from "../../link/dnode/gossip-text.ts";
 import { RepeatedLog } from "../../link/repeated-log.ts";
 import type { PeerAddress } from "../../transport/transport.ts";
-import type { Peer, Peers } from "../peers/peers.ts";
-import { type Member, memberName, moveMember } from "../placement/member.ts";
-import type { Topology } from "../placement/topology.ts";
 
 export interface GossipParts {
   readonly topology: Topology;

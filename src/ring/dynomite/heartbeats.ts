@@ -14,13 +14,13 @@
 import { formatHostPort, type HostPort, isAnywhere, parseHostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { Peers } from "../../cluster/peers/peers.ts";
+import { type Member, memberName } from "../../cluster/placement/member.ts";
+import type { Topology } from "../../cluster/placement/topology.ts";
 import { DNODE_TYPE } from "../../codec/dnode.ts";
 import type { Finding, Health } from "../../gossip/failure-detector.ts";
 import { Phi } from "../../gossip/phi.ts";
 import { RepeatedLog } from "../../link/repeated-log.ts";
-import type { Peers } from "../peers/peers.ts";
-import { type Member, memberName } from "../placement/member.ts";
-import type { Topology } from "../placement/topology.ts";
 
 export interface HeartbeatsParts {
   readonly topology: Topology;

@@ -12,6 +12,14 @@
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { isSameSet, type Part, partsOf } from "../../cluster/command-keys.ts";
+import { StartGate } from "../../cluster/peers/start-gate.ts";
+import {
+  type Member,
+  type ReplicaSet,
+  withinDatacenter,
+} from "../../cluster/placement/topology.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { concat } from "../../codec/concat.ts";
 import { commands } from "../../commands/commands.ts";
 import { scriptCommands } from "../../commands/server-only/scripts.ts";
@@ -20,7 +28,6 @@ import { runsScripts, wrongArity } from "../../store/command.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import type { Effect } from "../../store/replication/effect.ts";
 import { isBlind, isRemoval } from "../commands/blind-writes.ts";
-import { isSameSet, type Part, partsOf } from "../commands/command-keys.ts";
 import { KeyOrder } from "../commands/key-order.ts";
 import type { KeyspaceCommand } from "../commands/local-commands.ts";
 import { storageRefused } from "../commands/multi-key/reply-parts.ts";
@@ -28,9 +35,6 @@ import type { RequestOptions } from "../commands/requests/execute-request.ts";
 import type { Executor } from "../commands/requests/executor.ts";
 import type { OwnCopy, ReplicaCommand, Run } from "../commands/requests/own-copy.ts";
 import type { RingContext } from "../commands/ring-context.ts";
-import { StartGate } from "../peers/start-gate.ts";
-import { type Member, type ReplicaSet, withinDatacenter } from "../placement/topology.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
 import type { ServerKeys } from "../server-interfaces.ts";
 import { passedOnCommand } from "./passed-on-commands.ts";
 

@@ -2,9 +2,10 @@
  * Computes how much data a ring can hold. Each rack stores all keys, so a ring is full as soon as
  * one member has reached its memory limit with its share of them.
  */
+
+import type { DocumentMember, TopologyDocument } from "../../cluster/membership/document.ts";
+import { lastPosition } from "../../cluster/placement/position.ts";
 import type { HashName } from "../../codec/hash.ts";
-import type { DocumentMember, TopologyDocument } from "../membership/document.ts";
-import { lastPosition } from "../placement/position.ts";
 
 /** What a set of members and their tokens provides. */
 export interface Capacity {

@@ -11,16 +11,16 @@ import { latin1 } from "../../base/latin1.ts";
 import { NUMBERED_COMMANDS } from "../../base/run-commands.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import { patternsIn } from "../../cluster/command-keys.ts";
+import { hashedPart } from "../../cluster/placement/hash-tag.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import { Counter } from "../../engine/counters.ts";
 import type { Transaction, WatchedKeys } from "../../engine/transaction.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type Command, CommandError, runsScripts } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
-import { patternsIn } from "../commands/command-keys.ts";
 import type { ScriptReach } from "../commands/script-reach.ts";
-import { hashedPart } from "../placement/hash-tag.ts";
-import type { RingPort } from "../ring-api.ts";
 import { hashTagAdvice } from "./growth-report.ts";
 
 export interface CrossTagParts {

@@ -4,14 +4,14 @@
  * response is a MemberGrowth in JSON.
  */
 import { formatHostPort } from "../../base/host-port.ts";
+import type { TopologyDocument } from "../../cluster/membership/document.ts";
+import type { GrowthForecast } from "../../cluster/membership/member-requests.ts";
+import { decodeAnswer, encodeMessage } from "../../cluster/membership/messages.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import { dataLimitBytes } from "../../store/capacity.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { strictDatabasesIn } from "../../store/strict-setting.ts";
-import type { TopologyDocument } from "../membership/document.ts";
-import type { GrowthForecast } from "../membership/member-requests.ts";
-import { decodeAnswer, encodeMessage } from "../membership/messages.ts";
-import type { Member } from "../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import { capacitiesOf } from "./capacity.ts";
 import type { CrossTagCommands, CrossTagParts } from "./cross-tag-commands.ts";
 import { type GrowthReport, growthTexts, needsAttention } from "./growth-report.ts";

@@ -7,6 +7,8 @@
  * its most recent hints. The members that they were for then copy the writes that this node made
  * since they were last connected to it.
  */
+
+import type { HintDrop, WaitingHints } from "../../cluster/report/hints-view.ts";
 import { writesInFrame } from "../../link/frame.ts";
 import type { Change, Persistence } from "../../store/persistence.ts";
 import { newOwner, type Owner, type Page, type Range } from "./hint-owner.ts";
@@ -20,7 +22,6 @@ import {
   readHintHead,
   sealHints,
 } from "./hint-pages.ts";
-import type { HintDrop, WaitingHints } from "./hints-view.ts";
 
 export interface HintLimits {
   /** The byte limits for one member and for all members together. */

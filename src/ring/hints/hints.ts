@@ -10,20 +10,20 @@ import { HINT_AT } from "../../base/layouts/ring.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import type { HintsSince } from "../../cluster/peers/node-state.ts";
+import type { Peer, Peers } from "../../cluster/peers/peers.ts";
+import { memberName, placeName } from "../../cluster/placement/member.ts";
+import type { Placement } from "../../cluster/placement/placement.ts";
+import { indexesIn } from "../../cluster/placement/topology.ts";
+import type { HintCounts, HintsView, WaitingHints } from "../../cluster/report/hints-view.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeBatch, decodeWrite, FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import type { Persistence } from "../../store/persistence.ts";
-import type { HintsSince } from "../peers/node-state.ts";
-import type { Peer, Peers } from "../peers/peers.ts";
-import { memberName, placeName } from "../placement/member.ts";
-import type { Placement } from "../placement/placement.ts";
-import { indexesIn } from "../placement/topology.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
 import { HintDelivery } from "./hint-delivery.ts";
 import { HintStore } from "./hint-store.ts";
-import type { HintCounts, HintsView, WaitingHints } from "./hints-view.ts";
 
 export interface HintsParts {
   readonly runtime: Runtime;

@@ -3,11 +3,11 @@
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import type { FlushCounts } from "../../native-snapshot/flush-question.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { countFlushed, type FlushQuery } from "../../store/flushed-keys.ts";
-import type { Member } from "../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 
 export interface FlushSurveyParts {
   readonly ring: Pick<RingPort, "topology" | "request">;

@@ -10,11 +10,11 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import { FRAME, frameKey } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { countFlushed } from "../../store/flushed-keys.ts";
 import { framesOf, type RecordPages } from "../catch-up/copies.ts";
-import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 
 export interface ImportServerParts {
   readonly ring: Pick<RingPort, "onRequest"> & { holds(key: Uint8Array): boolean };

@@ -1,6 +1,6 @@
 /** Decides what a member does after it has found that its data directory has gone back in time. */
 import { RingletError } from "../../base/errors.ts";
-import { isMajority } from "../quorum/levels.ts";
+import { isMajority } from "../../cluster/quorum/levels.ts";
 
 export interface OtherMember {
   /**

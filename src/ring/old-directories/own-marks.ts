@@ -1,8 +1,13 @@
 /** Writes this node's marks: promptly after a change, and rarely while the node is idle. */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import {
+  endOf,
+  type History,
+  type SeenMark,
+  withMark,
+} from "../../cluster/peers/directory-history.ts";
 import type { Persistence } from "../../store/persistence.ts";
-import { endOf, type History, type SeenMark, withMark } from "./history.ts";
 import { predatesMarks, readMarks, writeMarks } from "./records.ts";
 
 export interface OwnMarksParts {

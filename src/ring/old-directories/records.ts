@@ -1,7 +1,13 @@
 /** Stores the history of a data directory, and clears the records of a directory that is old. */
+
+import { readJson, VOTES, writeJson } from "../../cluster/membership/persisted.ts";
+import {
+  type History,
+  isHistory,
+  readSeenMarks,
+  type SeenMark,
+} from "../../cluster/peers/directory-history.ts";
 import { AREA, type Change, type Persistence } from "../../store/persistence.ts";
-import { readJson, VOTES, writeJson } from "../membership/persisted.ts";
-import { type History, isHistory, readSeenMarks, type SeenMark } from "./history.ts";
 
 export interface StoredMarks {
   readonly history: History;

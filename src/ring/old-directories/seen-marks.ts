@@ -1,5 +1,5 @@
 /** The newest marks that this node has seen of the other members. */
-import type { Mark, SeenMark } from "./history.ts";
+import type { Mark, SeenMark } from "../../cluster/peers/directory-history.ts";
 
 /** The most marks of each kind that are stored, and sent in a hello. */
 const MAX_MARKS = 128;

@@ -10,11 +10,11 @@ import { FRAME_AT } from "../../base/layouts/frames.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import { type StampRange, spanOf } from "../../cluster/stamps/stamp-range.ts";
 import { FRAME } from "../../link/frame.ts";
 import type { LinkSession } from "../../link/link.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK, LINK_FLAG } from "../../store/kernel/kernel-ring.ts";
-import { type StampRange, spanOf } from "../stamps/stamp-range.ts";
 
 export interface HeldBackParts {
   readonly runtime: Runtime;

@@ -1,9 +1,9 @@
 // Tracks the host's quorum operations. Each has a slot in the kernel, which reports its decision as
 // an event with the slot's tag.
 
+import type { QuorumOutcome } from "../../cluster/ring-api.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { EVENT, EVENT_KIND } from "../../store/kernel/kernel-ring.ts";
-import type { QuorumOutcome } from "../ring-api.ts";
 
 /** A client command that the kernel started and the host must run again. */
 export interface Retry {

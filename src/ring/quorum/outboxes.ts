@@ -2,9 +2,10 @@
  * Sends each link's outbox in a single write, and inserts the host's frames among the kernel's in
  * the right order.
  */
+
+import type { Peer, Peers } from "../../cluster/peers/peers.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK, LINK_FLAG, NO_SLOT } from "../../store/kernel/kernel-ring.ts";
-import type { Peer, Peers } from "../peers/peers.ts";
 import type { HeldBack } from "./backpressure.ts";
 import { liveForm } from "./short-writes.ts";
 

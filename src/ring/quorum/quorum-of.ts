@@ -1,6 +1,6 @@
 // Counts answers of replicas that arrive as promises.
 
-import type { QuorumOutcome } from "../ring-api.ts";
+import type { QuorumOutcome } from "../../cluster/ring-api.ts";
 
 /** A replica's answer: it holds the data, it holds newer data, or it has not confirmed anything. */
 export type Said = "held" | "stale" | "failed";

@@ -6,12 +6,12 @@
 import { QUORUM } from "../../base/layouts/ring.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import type { Peers } from "../../cluster/peers/peers.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import type { QuorumOptions, QuorumOutcome } from "../../cluster/ring-api.ts";
 import type { Key } from "../../store/database.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { NO_SLOT } from "../../store/kernel/kernel-ring.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { Member } from "../placement/topology.ts";
-import type { QuorumOptions, QuorumOutcome } from "../ring-api.ts";
 import type { HeldBack } from "./backpressure.ts";
 import { HostQuorums, type Retry } from "./host-quorums.ts";
 import type { Outboxes } from "./outboxes.ts";

@@ -1,7 +1,7 @@
 /** Chooses the replica that answers for each range in a query, from the reports of a survey. */
-import type { Placement } from "../placement/placement.ts";
-import type { Member, ReplicaSet, Topology } from "../placement/topology.ts";
-import { isMajority } from "../quorum/levels.ts";
+import type { Placement } from "../../cluster/placement/placement.ts";
+import type { Member, ReplicaSet, Topology } from "../../cluster/placement/topology.ts";
+import { isMajority } from "../../cluster/quorum/levels.ts";
 import type { Reports } from "./survey.ts";
 import { type TokenRange, tokenRanges } from "./token-ranges.ts";
 

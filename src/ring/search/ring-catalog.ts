@@ -10,15 +10,15 @@
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import { liveOf, type NamedRecord } from "../../cluster/replicated-metadata/record-set.ts";
+import { ReplicatedRecords } from "../../cluster/replicated-metadata/replicated-records.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
+import { floorIn } from "../../cluster/stamps/floors.ts";
 import type { CatalogNames } from "../../search/catalog.ts";
 import type { ByteString, IndexDefinition } from "../../search/definition.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import type { CatalogEdit } from "../../store/search/index-catalog.ts";
-import type { Member } from "../placement/topology.ts";
-import { liveOf, type NamedRecord } from "../replicated-metadata/record-set.ts";
-import { ReplicatedRecords } from "../replicated-metadata/replicated-records.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
-import { floorIn } from "../stamps/floors.ts";
 import { isWordRecord, RingWords } from "./ring-words.ts";
 import type { MemberParts } from "./search-ring.ts";
 

@@ -11,12 +11,12 @@
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import type { NamedRecord, RecordSet } from "../../cluster/replicated-metadata/record-set.ts";
+import { floorIn } from "../../cluster/stamps/floors.ts";
 import { joinPair, splitPair } from "../../search/words/lists.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { AREA, type Change, type Persistence } from "../../store/persistence.ts";
 import { type WordEdit, WordLists } from "../../store/search/word-lists.ts";
-import type { NamedRecord, RecordSet } from "../replicated-metadata/record-set.ts";
-import { floorIn } from "../stamps/floors.ts";
 
 const NAME = /^(\d+) (word|list) (.*)$/s;
 const KEY_PREFIX = String.fromCharCode(AREA.indexes);

@@ -3,16 +3,16 @@
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import type { RingLinks } from "../../cluster/peers/ring-links.ts";
+import type { Placement } from "../../cluster/placement/placement.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { OPERATIONS } from "../../search/commands/operations.ts";
 import type { SearchEngine } from "../../search/engine.ts";
 import type { coveredKeys } from "../../search/table/documents.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
-import type { RingLinks } from "../peers/ring-links.ts";
-import type { Placement } from "../placement/placement.ts";
-import type { Member } from "../placement/topology.ts";
-import type { RingPort } from "../ring-api.ts";
 import type { RingCommands } from "../ring-commands.ts";
 
 export interface SearchRing extends RingPort, Pick<RingLinks, "onMembers"> {

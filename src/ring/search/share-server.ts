@@ -2,6 +2,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { HALF_WRITTEN } from "../../base/outcome-texts.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import { errorText } from "../../engine/error-text.ts";
 import type { Scope } from "../../search/index/view.ts";
@@ -10,7 +11,6 @@ import { Deadline } from "../../search/table/deadline.ts";
 import { CommandError } from "../../store/command.ts";
 import type { Steps } from "../../store/slices/steps.ts";
 import { notHere } from "../commands/ring-error.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
 import { lagsOf } from "./assignment.ts";
 import type { EngineParts, MemberParts } from "./search-ring.ts";
 import { SEARCH_FAILED, ShareCodec, type ShareRequest } from "./share-request.ts";

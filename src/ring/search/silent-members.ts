@@ -7,9 +7,9 @@
  */
 
 import { sleep } from "../../base/sleep.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import { isMajority } from "../../cluster/quorum/levels.ts";
 import { notHere } from "../commands/ring-error.ts";
-import type { Member } from "../placement/topology.ts";
-import { isMajority } from "../quorum/levels.ts";
 import type { MemberParts, SearchRing } from "./search-ring.ts";
 import type { Reports } from "./survey.ts";
 

@@ -14,11 +14,11 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
-import type { Member, ReplicaSet } from "../placement/topology.ts";
-import { isMajority } from "../quorum/levels.ts";
+import type { Member, ReplicaSet } from "../../cluster/placement/topology.ts";
+import { isMajority } from "../../cluster/quorum/levels.ts";
+import type { ReplicatedRecords } from "../../cluster/replicated-metadata/replicated-records.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import { waitMs } from "../quorum/speculative-retry.ts";
-import type { ReplicatedRecords } from "../replicated-metadata/replicated-records.ts";
-import { REQUEST_KIND } from "../ring-api.ts";
 import type { MemberParts } from "./search-ring.ts";
 
 export interface MemberReport {

@@ -3,9 +3,10 @@
  * position of each document as a float64, its token. Positions of more than 53 bits are rounded,
  * which preserves their order.
  */
+
+import type { Placement } from "../../cluster/placement/placement.ts";
+import type { ReplicaSet } from "../../cluster/placement/topology.ts";
 import type { Scope } from "../../search/index/view.ts";
-import type { Placement } from "../placement/placement.ts";
-import type { ReplicaSet } from "../placement/topology.ts";
 
 /** The tokens above `after`, up to and including `end`. Lists of ranges are in ascending order. */
 export type TokenRange = [after: number, end: number];

@@ -6,20 +6,20 @@
 import type { Runtime } from "../../base/runtime.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import type { FormatSwitch } from "../../cluster/peers/format-switch.ts";
+import { type NodeState, stateFromJson, stateToJson } from "../../cluster/peers/node-state.ts";
+import type { Peer, Peers } from "../../cluster/peers/peers.ts";
+import type { SlowMembers } from "../../cluster/peers/slow-members.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
+import { floorsOf } from "../../cluster/stamps/floors.ts";
 import { decodeStatus, encodeStatus } from "../../link/host-frame.ts";
 import type { LinkSession } from "../../link/link.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
 import { oldestOf } from "../catch-up/oldest.ts";
 import type { Hints } from "../hints/hints.ts";
-import type { FormatSwitch } from "../peers/format-switch.ts";
-import { type NodeState, stateFromJson, stateToJson } from "../peers/node-state.ts";
-import type { Peer, Peers } from "../peers/peers.ts";
-import type { SlowMembers } from "../peers/slow-members.ts";
 import type { HeldBack } from "../quorum/backpressure.ts";
 import type { Outboxes } from "../quorum/outboxes.ts";
-import type { RingPort } from "../ring-api.ts";
-import { floorsOf } from "../stamps/floors.ts";
 
 export interface StatusParts {
   readonly runtime: Pick<Runtime, "monotonic">;

@@ -1,6 +1,6 @@
 import type { Settings } from "../../base/settings/settings.ts";
-import type { Peer, Peers } from "../peers/peers.ts";
-import type { Member } from "../placement/topology.ts";
+import type { Peer, Peers } from "../../cluster/peers/peers.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
 import { PageWindow, type PageWindowParts } from "./page-window.ts";
 
 /** Returns the window that all transfers to and from the member with this index share. */

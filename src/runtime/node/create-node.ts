@@ -10,13 +10,13 @@ import { checkAnswerAs, sentinelPortOf } from "../../base/settings/answer-as.ts"
 import { SettingError, Settings } from "../../base/settings/settings.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
 import { FollowingClient } from "../../client/following-client.ts";
+import { DEFAULT_CLUSTER_NAME } from "../../cluster/placement/cluster-options.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { startupParameter } from "../../conf/startup-parameters.ts";
 import { ServedNode } from "../../doors/served-node.ts";
 import type { ReplicaSwitch } from "../../migration/replication/replica.ts";
 import { gossipPeers } from "../../node-lifecycle/gossip-peers.ts";
 import { type NodeParts, RingletNode } from "../../node-lifecycle/node.ts";
-import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import type { CommandSet } from "../../server/command-set.ts";
 import { firstCommands } from "../../server/first-commands.ts";
 import { lateCommands } from "../../server/late-commands.ts";

@@ -32,6 +32,7 @@ import {
 } from "../../base/settings/setting-options.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { type AnyFormat, REPLY_FORMATS } from "../../client/reply-format.ts";
+import type { ClusterOptions, MachineOptions } from "../../cluster/placement/cluster-options.ts";
 import {
   type ClientListeners,
   clientListenersOf,
@@ -51,7 +52,6 @@ import type { ServedNode } from "../../doors/served-node.ts";
 import type { Capability } from "../../link/capability.ts";
 import { capabilityList, type GivenCapability } from "../../link/given-capabilities.ts";
 import type { SnapshotSink, SnapshotSource } from "../../native-snapshot/program-snapshots.ts";
-import type { ClusterOptions, MachineOptions } from "../../ring/placement/cluster-options.ts";
 import type { Listener } from "../../transport/stream.ts";
 import type { BucketHooks } from "./bucket/bucket-hooks.ts";
 import type { IncompleteCluster } from "./cluster/complete-cluster.ts";

@@ -2,8 +2,8 @@
 import { RingletError } from "../../base/errors.ts";
 import { bytesText } from "../../base/quantity-texts.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
+import { placeName } from "../../cluster/placement/member.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
-import { placeName } from "../../ring/placement/member.ts";
 import { guardClients } from "../../server/host-only.ts";
 import { areAllStrict } from "../../server/memory-use.ts";
 import { ceilingError, REAL_LIMIT } from "../../store/capacity.ts";

@@ -13,9 +13,9 @@ import {
   readNumber,
   readOptions,
 } from "../../client/call-options.ts";
+import { HOW_TO_JOIN } from "../../cluster/membership/agreed-members.ts";
 import type { HealthMonitor } from "../../health/monitor.ts";
 import type { RingletNode } from "../../node-lifecycle/node.ts";
-import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { ServingState } from "../../server/serving-state.ts";
 import type { StrictMember } from "../../strict/member.ts";

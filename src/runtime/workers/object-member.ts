@@ -4,6 +4,8 @@
  */
 import { messageOf, RingletError } from "../../base/errors.ts";
 import { Settings } from "../../base/settings/settings.ts";
+import { keepTopology, markProvisional } from "../../cluster/membership/persisted.ts";
+import { DEFAULT_CLUSTER_NAME } from "../../cluster/placement/cluster-options.ts";
 import { createRingCodec } from "../../codec/ring-codec.ts";
 import module from "../../codec.wasm";
 import { memberDoors } from "../../doors/member-doors.ts";
@@ -12,8 +14,6 @@ import { requireMeansToEncrypt } from "../../node-lifecycle/encryption-rule.ts";
 import { type ClusterParts, membership } from "../../node-lifecycle/membership.ts";
 import { meetCluster } from "../../node-lifecycle/start/meet-cluster.ts";
 import type { PendingFounding } from "../../node-lifecycle/start/meet-parts.ts";
-import { keepTopology, markProvisional } from "../../ring/membership/persisted.ts";
-import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import { wrapStreams } from "../../transport/forwarding-stream.ts";
 import type { ByteStream } from "../../transport/stream.ts";

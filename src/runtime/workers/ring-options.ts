@@ -4,15 +4,15 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { addressKey } from "../../base/host-port.ts";
-import { listedAddresses } from "../../node-lifecycle/start/meet-cluster.ts";
 import {
   isProvisional,
   readSharedSettings,
   readTopology,
-} from "../../ring/membership/persisted.ts";
-import type { ClusterOptions } from "../../ring/placement/cluster-options.ts";
-import { findAt, nameOf, namesOf, readPeerList } from "../../ring/placement/peer-list.ts";
-import { buildTopology } from "../../ring/placement/topology.ts";
+} from "../../cluster/membership/persisted.ts";
+import type { ClusterOptions } from "../../cluster/placement/cluster-options.ts";
+import { findAt, nameOf, namesOf, readPeerList } from "../../cluster/placement/peer-list.ts";
+import { buildTopology } from "../../cluster/placement/topology.ts";
+import { listedAddresses } from "../../node-lifecycle/start/meet-cluster.ts";
 import { persistedFiles } from "../../store/disk/files.ts";
 import type { MemberStart } from "./member-parts.ts";
 import { SqlDisk } from "./sql-disk.ts";

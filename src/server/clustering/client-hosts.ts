@@ -3,8 +3,9 @@
  * any one member, so a member asks all others. The request is the host in UTF-8, and the response is
  * one byte with the flags below.
  */
+
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import { hostOf } from "../../link/failure.ts";
-import { REQUEST_KIND, type RingPort } from "../../ring/ring-api.ts";
 import type { ClientState } from "../client-state.ts";
 
 export type ClientHostsRing = Pick<RingPort, "topology" | "request" | "onRequest" | "isUp">;

@@ -5,11 +5,11 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
+import { type Member, placeName } from "../../cluster/placement/member.ts";
+import type { Placement } from "../../cluster/placement/placement.ts";
+import { REQUEST_KIND, type RingPort } from "../../cluster/ring-api.ts";
 import type { Keyspaces } from "../../engine/keyspace.ts";
 import type { EntropyChannel } from "../../native-snapshot/channel.ts";
-import { type Member, placeName } from "../../ring/placement/member.ts";
-import type { Placement } from "../../ring/placement/placement.ts";
-import { REQUEST_KIND, type RingPort } from "../../ring/ring-api.ts";
 import type { PersistedTable } from "../../store/disk/persisted-table.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";

@@ -6,10 +6,10 @@
 import { type HostPort, isAnywhere, isLoopback, LOCAL_HOST } from "../../base/host-port.ts";
 import { SLOTS } from "../../base/key-slot.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { placeName } from "../../cluster/placement/member.ts";
+import type { MemberView } from "../../cluster/report/view.ts";
 import type { AgreedDatabases } from "../../engine/group-view.ts";
 import { hostOf } from "../../link/failure.ts";
-import { placeName } from "../../ring/placement/member.ts";
-import type { MemberView } from "../../ring/report/view.ts";
 import type { Shards } from "../../strict/shards/shards.ts";
 import type { ClientState } from "../client-state.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";

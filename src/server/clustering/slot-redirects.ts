@@ -13,9 +13,9 @@
  */
 
 import { keySlot, SLOTS } from "../../base/key-slot.ts";
-import { placeName } from "../../ring/placement/member.ts";
-import type { Placement } from "../../ring/placement/placement.ts";
-import { takersOf } from "../../ring/placement/topology.ts";
+import { placeName } from "../../cluster/placement/member.ts";
+import type { Placement } from "../../cluster/placement/placement.ts";
+import { takersOf } from "../../cluster/placement/topology.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";

@@ -13,11 +13,11 @@
  * "fencing" step, and are loaded on first use.
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import type { Conversion } from "../../cluster/membership/document.ts";
+import type { TopologyKeeper } from "../../cluster/membership/keeper.ts";
+import { broadcast } from "../../cluster/quorum/broadcast.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import type { RingletNode } from "../../node-lifecycle/node.ts";
-import { broadcast } from "../../ring/commands/broadcast.ts";
-import type { Conversion } from "../../ring/membership/document.ts";
-import type { TopologyKeeper } from "../../ring/membership/keeper.ts";
-import { REQUEST_KIND } from "../../ring/ring-api.ts";
 import { strictDatabasesIn, strictNameOf } from "../../store/strict-setting.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { ConversionParts } from "./conversion-parts.ts";

@@ -1,5 +1,5 @@
 /** Builds the topology documents that end a conversion. */
-import type { TopologyDocument } from "../../ring/membership/document.ts";
+import type { TopologyDocument } from "../../cluster/membership/document.ts";
 import { strictDatabasesIn, strictNameOf } from "../../store/strict-setting.ts";
 
 /** Returns the document that ends the conversion without changing the strict databases. */

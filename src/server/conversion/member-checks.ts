@@ -5,8 +5,8 @@
  */
 import { fromLatin1 } from "../../base/latin1.ts";
 import { sleep } from "../../base/sleep.ts";
-import type { Member } from "../../ring/placement/topology.ts";
-import { REQUEST_KIND } from "../../ring/ring-api.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
+import { REQUEST_KIND } from "../../cluster/ring-api.ts";
 import type { ConversionParts } from "./conversion-parts.ts";
 
 export interface Check {

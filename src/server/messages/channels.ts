@@ -6,9 +6,9 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../cluster/messages/audience.ts";
+import type { ExchangeScope, MessageLinks } from "../../cluster/messages/message-links.ts";
 import { databaseOfChannel } from "../../engine/permissions/databases-of.ts";
-import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../ring/messages/audience.ts";
-import type { ExchangeScope, MessageLinks } from "../../ring/messages/message-links.ts";
 import { Glob } from "../../store/glob.ts";
 import { EventAudience } from "./event-audience.ts";
 import type { Subscriber } from "./subscriber.ts";

@@ -1,5 +1,5 @@
 /** Counts the channels and patterns of this node's clients that a keyspace notification may match. */
-import { mayMatchEvents, type SubscriptionKind } from "../../ring/messages/audience.ts";
+import { mayMatchEvents, type SubscriptionKind } from "../../cluster/messages/audience.ts";
 
 export class EventAudience {
   #subscriptions = 0;

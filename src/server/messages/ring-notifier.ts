@@ -7,9 +7,9 @@
  * reports only expired and evicted keys, and only to its own clients.
  */
 import type { Settings } from "../../base/settings/settings.ts";
-import { EventSettings } from "../../ring/messages/event-settings.ts";
-import { executorOrder } from "../../ring/placement/executors.ts";
-import type { Member } from "../../ring/placement/topology.ts";
+import { EventSettings } from "../../cluster/messages/event-settings.ts";
+import { executorOrder } from "../../cluster/placement/executors.ts";
+import type { Member } from "../../cluster/placement/topology.ts";
 import type { RingKeyspace } from "../ring-keyspace.ts";
 import type { Channels } from "./channels.ts";
 import { knownLetters, type WantedEvents, wantedEvents } from "./event-classes.ts";

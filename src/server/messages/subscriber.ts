@@ -2,9 +2,9 @@
  * A Pub/Sub subscriber: its subscriptions, and the buffered messages that it has not been sent yet.
  */
 
+import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../cluster/messages/audience.ts";
 import { concat } from "../../codec/concat.ts";
 import type { Permissions } from "../../engine/permissions/permissions.ts";
-import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../ring/messages/audience.ts";
 import type { Need } from "../../store/needs.ts";
 import type { PushedClient } from "../pushes/pushes.ts";
 import type { Tape } from "./tape.ts";

@@ -2,12 +2,12 @@
 // change.
 
 import { formatHostPort } from "../../base/host-port.ts";
+import type { MemberEvent } from "../../cluster/peers/peers.ts";
+import type { Placement } from "../../cluster/placement/placement.ts";
+import type { MemberView } from "../../cluster/report/view.ts";
+import type { RingPort } from "../../cluster/ring-api.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import { MEMBERS_TOPIC } from "../../edge/protocol.ts";
-import type { MemberEvent } from "../../ring/peers/peers.ts";
-import type { Placement } from "../../ring/placement/placement.ts";
-import type { MemberView } from "../../ring/report/view.ts";
-import type { RingPort } from "../../ring/ring-api.ts";
 import type { PushedClient } from "./pushes.ts";
 
 /** This node's view of the members. */

@@ -1,8 +1,8 @@
 /** Reports the changes of this member's shard to the members that poll it. See ShardChanges. */
 import type { Runtime } from "../../base/runtime.ts";
+import type { RequestHandler } from "../../cluster/ring-api.ts";
 import { concat } from "../../codec/concat.ts";
 import { ChangeServer } from "../../ring/changes/server.ts";
-import type { RequestHandler } from "../../ring/ring-api.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import { type Answer, done, NOT_RUN } from "./calls.ts";
 import type { ServedCall } from "./exchange.ts";

@@ -1,8 +1,8 @@
 // The parts of a connection that client-side caching uses.
 
+import type { ConsistencyLevel } from "../../cluster/quorum/levels.ts";
 import type { Permissions } from "../../engine/permissions/permissions.ts";
 import type { Transaction } from "../../engine/transaction.ts";
-import type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
 import type { SubscribedClient } from "../messages/subscriber.ts";
 
 /** The consistency levels of a ring client. */

@@ -4,7 +4,7 @@
  * the same node or to another node.
  */
 import type { Timer } from "../../base/runtime.ts";
-import type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
+import type { ConsistencyLevel } from "../../cluster/quorum/levels.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import type { PeerAddress, Transport } from "../../transport/transport.ts";
 import type { History, OpenOperation } from "../history.ts";

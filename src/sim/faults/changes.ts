@@ -1,7 +1,7 @@
 /** Generates and performs membership changes while clients send requests and faults occur. */
 import { RingletError } from "../../base/errors.ts";
-import type { TopologyKeeper } from "../../ring/membership/keeper.ts";
-import type { MemberRequests } from "../../ring/membership/member-requests.ts";
+import type { TopologyKeeper } from "../../cluster/membership/keeper.ts";
+import type { MemberRequests } from "../../cluster/membership/member-requests.ts";
 import { type NodePlace, PEER_PORT, type SimCluster, type SimNode } from "../cluster.ts";
 import type { Random } from "../random.ts";
 

@@ -1,4 +1,4 @@
-import type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
+import type { ConsistencyLevel } from "../../cluster/quorum/levels.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import { checkErrors } from "../checkers/errors.ts";
 import type { Problem } from "../checkers/problem.ts";

@@ -5,7 +5,7 @@
  * back there until it has.
  */
 import type { Runtime } from "../../base/runtime.ts";
-import type { OwnMessages } from "../../ring/messages/message-links.ts";
+import type { OwnMessages } from "../../cluster/messages/message-links.ts";
 import type { StrictMachine } from "../machine/machine.ts";
 
 /** The interval at which the applied index is polled, in ms. */

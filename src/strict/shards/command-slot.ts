@@ -1,9 +1,9 @@
 /** Finds the hash slot of a command. In strict shards, all keys of a command must be in one slot. */
 import { keySlot } from "../../base/key-slot.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { patternsIn } from "../../cluster/command-keys.ts";
 import { memcachedCommands } from "../../commands/memcached/index.ts";
 import type { CommandRow, CommandTable } from "../../engine/command-table.ts";
-import { patternsIn } from "../../ring/commands/command-keys.ts";
 import { CommandError } from "../../store/command.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 

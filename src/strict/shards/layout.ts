@@ -3,7 +3,7 @@
  * the same shards, so these rules must not change.
  */
 import { SLOTS } from "../../base/key-slot.ts";
-import type { DocumentMember, StoredShard } from "../../ring/membership/document.ts";
+import type { DocumentMember, StoredShard } from "../../cluster/membership/document.ts";
 
 export type PlacedMember = Pick<DocumentMember, "place" | "datacenter" | "rack">;
 

@@ -5,8 +5,8 @@
  */
 import { callEach } from "../../base/call-each.ts";
 import { SLOTS } from "../../base/key-slot.ts";
+import type { ShardOrigin, StoredShard } from "../../cluster/membership/document.ts";
 import type { GroupLinks } from "../../group/links/links.ts";
-import type { ShardOrigin, StoredShard } from "../../ring/membership/document.ts";
 import type { PlacedMember } from "./layout.ts";
 import { OwnedSlots } from "./owned-slots.ts";
 import { ShardLeaders } from "./shard-leaders.ts";

@@ -1,9 +1,9 @@
 /** Adapts the shards to a membership change, so that each keeps a member in every rack. */
 import { formatHostPort } from "../../base/host-port.ts";
+import type { DocumentMember, TopologyDocument } from "../../cluster/membership/document.ts";
+import { refused } from "../../cluster/membership/edits.ts";
+import { type MemberPlan, rackOf } from "../../cluster/membership/plans.ts";
 import { STRICT_GROUP } from "../../group/default-group.ts";
-import type { DocumentMember, TopologyDocument } from "../../ring/membership/document.ts";
-import { refused } from "../../ring/membership/edits.ts";
-import { type MemberPlan, rackOf } from "../../ring/membership/plans.ts";
 
 /**
  * Returns the document that starts a change, with the members that enter a shard. `isUp` tests a

@@ -8,6 +8,8 @@ import { callEach } from "../../base/call-each.ts";
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { HOW_TO_CHANGE_MODE } from "../../base/mode-advice.ts";
+import { requireQuiet } from "../../cluster/membership/edits.ts";
+import { placeName } from "../../cluster/placement/member.ts";
 import type { CommandTable } from "../../engine/command-table.ts";
 import { OwnLinks } from "../../group/links/own-links.ts";
 import {
@@ -19,8 +21,6 @@ import {
 } from "../../group/membership/who.ts";
 import type { DescribedShards } from "../../group/status/described-shards.ts";
 import type { RingletNode } from "../../node-lifecycle/node.ts";
-import { requireQuiet } from "../../ring/membership/edits.ts";
-import { placeName } from "../../ring/placement/member.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { strictDatabasesIn, strictNameOf } from "../../store/strict-setting.ts";

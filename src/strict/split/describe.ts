@@ -1,6 +1,7 @@
 /** Describes the shards and the progress of a split for operators. */
+
+import type { ShardSplit } from "../../cluster/membership/document.ts";
 import type { DescribedShards, DescribedSplit } from "../../group/status/described-shards.ts";
-import type { ShardSplit } from "../../ring/membership/document.ts";
 import { OwnedSlots } from "../shards/owned-slots.ts";
 import type { ShardMap } from "../shards/shard-map.ts";
 import { halves } from "./edits.ts";

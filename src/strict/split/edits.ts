@@ -1,6 +1,6 @@
 /** Builds the topology documents that begin, complete and cancel the split of a shard. */
 import { RingletError } from "../../base/errors.ts";
-import type { ShardOrigin, ShardSplit, StoredShard } from "../../ring/membership/document.ts";
+import type { ShardOrigin, ShardSplit, StoredShard } from "../../cluster/membership/document.ts";
 import { racksOf } from "../shards/layout.ts";
 import type { SlotSpan } from "../shards/owned-slots.ts";
 import type { ShardedDocument, ShardMap } from "../shards/shard-map.ts";

@@ -7,11 +7,11 @@
  * Nothing here is persisted. A new leader starts again, and finds an earlier decision in the log.
  */
 import type { Timer } from "../../base/runtime.ts";
+import type { ShardSplit } from "../../cluster/membership/document.ts";
 import { nodeOf } from "../../group/membership/member-id.ts";
 import { isNear } from "../../group/membership/voters.ts";
 import type { NodeId, Term } from "../../raft/position.ts";
 import type { Raft } from "../../raft/raft.ts";
-import type { ShardSplit } from "../../ring/membership/document.ts";
 import { halves } from "./edits.ts";
 import type { ShardReports } from "./reports.ts";
 import type { SplitParts } from "./split-parts.ts";

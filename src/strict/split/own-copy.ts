@@ -8,10 +8,10 @@
  */
 import { sameBytes } from "../../base/same-bytes.ts";
 import { sleep } from "../../base/sleep.ts";
+import type { ShardOrigin } from "../../cluster/membership/document.ts";
 import { haveMajority } from "../../group/membership/voters.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Raft } from "../../raft/raft.ts";
-import type { ShardOrigin } from "../../ring/membership/document.ts";
 import { encodeSplit } from "../log/entry.ts";
 import type { SplitParts } from "./split-parts.ts";
 import { encodeStep } from "./split-step.ts";

@@ -1,6 +1,6 @@
 /** The part of a shard's replicated state that splits change. It depends only on the log. */
 
-import type { ShardOrigin } from "../../ring/membership/document.ts";
+import type { ShardOrigin } from "../../cluster/membership/document.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { MachineSplits } from "../machine/machine.ts";
 import { OwnedSlots } from "../shards/owned-slots.ts";

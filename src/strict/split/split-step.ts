@@ -7,7 +7,7 @@
  *     clean    u32 version of the slots: no key of the other shard is left
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
-import type { ShardOrigin } from "../../ring/membership/document.ts";
+import type { ShardOrigin } from "../../cluster/membership/document.ts";
 import type { SlotSpan } from "../shards/owned-slots.ts";
 
 /** The outcome of a split. Only the first decision about a split takes effect. */

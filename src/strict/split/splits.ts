@@ -13,10 +13,10 @@
  * Every step follows from the document and the log, so it resumes after any crash.
  */
 import { RingletError } from "../../base/errors.ts";
+import type { ShardSplit } from "../../cluster/membership/document.ts";
 import { isLargeOffset } from "../../group/status/time-offset.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Raft } from "../../raft/raft.ts";
-import type { ShardSplit } from "../../ring/membership/document.ts";
 import { decodeEntry, SPLIT_KIND } from "../log/entry.ts";
 import type { MemberSplits } from "../member-parts.ts";
 import { Cleanup } from "./cleanup.ts";

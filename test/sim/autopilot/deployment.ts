@@ -1,7 +1,7 @@
 /** A simulated platform that runs application instances, with its name service and its network. */
 import type { HostPort } from "../../../src/base/host-port.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
-import type { TopologyDocument } from "../../../src/ring/membership/document.ts";
+import type { TopologyDocument } from "../../../src/cluster/membership/document.ts";
 import type { Reply } from "../../../src/sim/client/replies.ts";
 import type { LogLine, SimPlatform } from "../../../src/sim/cluster-facts.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";

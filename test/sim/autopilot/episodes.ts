@@ -2,7 +2,7 @@
  * What happens to a deployment in a history. Each episode begins with a settled cluster, and keeps a
  * majority of the owners, or their disks, through every change.
  */
-import { STEPS } from "../../../src/ring/membership/document.ts";
+import { STEPS } from "../../../src/cluster/membership/document.ts";
 import type { Deployment } from "./deployment.ts";
 import type { SimInstance } from "./instance.ts";
 

@@ -2,6 +2,7 @@
 import { Autopilot } from "../../../src/autopilot/autopilot.ts";
 import type { AutopilotParts, Owner, OwnerStart } from "../../../src/autopilot/parts.ts";
 import type { LogFields, Logger } from "../../../src/base/logger.ts";
+import { readTopology } from "../../../src/cluster/membership/persisted.ts";
 import { memberDoors } from "../../../src/doors/member-doors.ts";
 import { ServedNode } from "../../../src/doors/served-node.ts";
 import { collections } from "../../../src/node-lifecycle/groups.ts";
@@ -9,7 +10,6 @@ import { membership } from "../../../src/node-lifecycle/membership.ts";
 import { RingletNode } from "../../../src/node-lifecycle/node.ts";
 import { persistOn } from "../../../src/node-lifecycle/open-disk-table.ts";
 import { meetCluster } from "../../../src/node-lifecycle/start/meet-cluster.ts";
-import { readTopology } from "../../../src/ring/membership/persisted.ts";
 import type { Ring } from "../../../src/ring/ring.ts";
 import { usersOf } from "../../../src/server/users/users.ts";
 import type { LogLine, NodeSabotage, SimPlatform } from "../../../src/sim/cluster-facts.ts";

@@ -1,4 +1,4 @@
-// Tests a real member whose machine boots with a fast clock. test/unit/ring/peers/ has the variants.
+// Tests a real member whose machine boots with a fast clock. test/unit/cluster/peers/ has the variants.
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";

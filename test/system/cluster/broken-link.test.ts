@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import type { RingDescription } from "../../../src/ring/report/view.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { type ClusterMember, places } from "../helpers/cluster-harness.ts";

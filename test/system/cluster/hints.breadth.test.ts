@@ -3,7 +3,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import type { RingDescription } from "../../../src/ring/report/view.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import { parseOpenMetrics } from "../../reference/open-metrics.ts";
 import { type ClusterMember, places, startCluster } from "../helpers/cluster-harness.ts";
 import { runRinglet } from "../helpers/harness.ts";

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
+import type { MemberDescription, RingDescription } from "../../../src/cluster/report/view.ts";
 import { encodeMemberMessage } from "../../../src/gossip/member-messages.ts";
 import {
   encodeRecord,
@@ -16,7 +17,6 @@ import {
 import { encodeMembers } from "../../../src/link/host-frame.ts";
 import { membership } from "../../../src/node-lifecycle/membership.ts";
 import { RingletNode } from "../../../src/node-lifecycle/node.ts";
-import type { MemberDescription, RingDescription } from "../../../src/ring/report/view.ts";
 import { nodeLinkCrypto } from "../../../src/runtime/node/cluster/link-crypto.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";

@@ -1,6 +1,6 @@
 // Tests that each event in a real cluster updates the corresponding metrics and HTTP endpoints.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { RingDescription } from "../../../src/ring/report/view.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import { parseOpenMetrics } from "../../reference/open-metrics.ts";
 import { type Cluster, type ClusterMember, places } from "../helpers/cluster-harness.ts";
 import { until } from "../helpers/until.ts";

@@ -1,7 +1,7 @@
 // Starts a cluster whose links all pass through proxies, so that a test can partition it.
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
-import type { RingDescription } from "../../../src/ring/report/view.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import type { Cluster, Place } from "../helpers/cluster-harness.ts";
 import { until } from "../helpers/until.ts";
 import { startEither } from "./in-process.ts";

@@ -1,7 +1,7 @@
 // Starts clusters of `ringlet serve` processes, and kills, pauses and restarts their members. Every
 // process is stopped when its test finishes.
 
-import type { RingDescription } from "../../../src/ring/report/view.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
 import { RawClient } from "../differential/raw-client.ts";

@@ -1,7 +1,7 @@
 /** Waits for the links of a cluster whose members run in this process. */
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
+import { describeRing } from "../../../src/cluster/report/view.ts";
 import { RingReport } from "../../../src/ring/report/report.ts";
-import { describeRing } from "../../../src/ring/report/view.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { unsettled } from "./settled.ts";
 import { until } from "./until.ts";

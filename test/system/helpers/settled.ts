@@ -1,7 +1,7 @@
 // Decides when a cluster has reached the best verdict that its layout allows.
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import { clusterHealth } from "../../../src/health/status.ts";
-import type { RingDescription } from "../../../src/ring/report/view.ts";
 
 /**
  * Returns the reason why a member's view has not settled, or undefined once it has: the verdict is

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { TestContext } from "vitest";
 import { atLevel } from "../../../src/base/logger.ts";
 import { readInvocation } from "../../../src/cli/arguments/options.ts";
-import type { RingDescription } from "../../../src/ring/report/view.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import type { OwnersReport } from "../../../src/server/clustering/key-owners.ts";
 import { freePorts, places, planMembers } from "../helpers/cluster-harness.ts";
 import { startNode } from "../helpers/harness.ts";

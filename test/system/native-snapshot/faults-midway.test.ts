@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
-import { REQUEST_KIND } from "../../../src/ring/ring-api.ts";
+import { REQUEST_KIND } from "../../../src/cluster/ring-api.ts";
 import { TablePages } from "../../../src/store/replication/table-pages.ts";
 import { places } from "../helpers/cluster-harness.ts";
 import { ask, exported, importTo, range, startNode, startRing } from "./import-rig.ts";

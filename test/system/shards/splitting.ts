@@ -1,7 +1,7 @@
 /** Starts clusters of one strict shard with spare members, and watches their splits. */
 import { join } from "node:path";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import type { DescribedShards } from "../../../src/group/status/described-shards.ts";
-import type { RingDescription } from "../../../src/ring/report/view.ts";
 import { isHere, MixedCluster, MixedMember } from "../cluster/in-process.ts";
 import { testDirectory } from "../helpers/certificates.ts";
 import {

@@ -1,5 +1,5 @@
 // Finds the leader of the strict databases. ROLE cannot, because every plain member is a master.
-import type { RingDescription } from "../../../src/ring/report/view.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { ClusterMember } from "../helpers/cluster-harness.ts";
 

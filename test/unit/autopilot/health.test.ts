@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { statusText } from "../../../src/cli/status/status.ts";
-import { describeRing } from "../../../src/ring/report/view.ts";
+import { describeRing } from "../../../src/cluster/report/view.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
 import { MemoryPersistence } from "../../../src/store/memory-persistence.ts";
 import { breadth } from "../../breadth.ts";

@@ -7,7 +7,7 @@ import {
   type Standby,
   spreadingChange,
 } from "../../../src/autopilot/rules.ts";
-import type { WantedChange } from "../../../src/ring/membership/messages.ts";
+import type { WantedChange } from "../../../src/cluster/membership/messages.ts";
 
 /** Returns owners that are named a, b, c and so on. */
 const owners = (conditions: string): OwnerState[] =>

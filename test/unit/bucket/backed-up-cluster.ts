@@ -17,7 +17,7 @@ import type { SimNode } from "../../../src/sim/cluster.ts";
 import type { SimProcess } from "../../../src/sim/process.ts";
 import type { Persistence } from "../../../src/store/persistence.ts";
 import { PlainSealer, StoreConnection } from "../../sim/bucket/memory-store.ts";
-import { groupOf } from "../ring/membership/strict-ring.ts";
+import { groupOf } from "../cluster/membership/strict-ring.ts";
 import { SimulatedRing, THREE } from "../ring/simulated-ring.ts";
 import { Client, loaderOf, restored, type Words } from "./table/archived-node.ts";
 

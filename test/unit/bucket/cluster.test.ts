@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { inspectBucket } from "../../../src/bucket/inspect.ts";
 import { verifyBucket } from "../../../src/bucket/verify.ts";
 import { beginningOf } from "../../../src/strict/machine/import-marker.ts";
-import { groupOf } from "../ring/membership/strict-ring.ts";
+import { groupOf } from "../cluster/membership/strict-ring.ts";
 import { textOf } from "../store/harness.ts";
 import { BackedUpCluster } from "./backed-up-cluster.ts";
 import { contents, differences, loaderOf } from "./table/archived-node.ts";

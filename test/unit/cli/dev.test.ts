@@ -7,7 +7,7 @@ import { readableLog } from "../../../src/cli/dev/log-line.ts";
 import { parseDevCommand } from "../../../src/cli/dev/orders.ts";
 import { planNodes, wantedPorts } from "../../../src/cli/dev/plan.ts";
 import { findFreePorts } from "../../../src/cli/dev/ports.ts";
-import { buildTopology } from "../../../src/ring/placement/topology.ts";
+import { buildTopology } from "../../../src/cluster/placement/topology.ts";
 
 describe("the ringlet dev plan", () => {
   it.each([1, 2, 3, 28])("for %i nodes is one cluster with one rack per node", (count) => {

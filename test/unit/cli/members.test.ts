@@ -4,10 +4,10 @@ import { readInvocation } from "../../../src/cli/arguments/options.ts";
 import { checkMembers } from "../../../src/cli/members/check.ts";
 import { mergeHistory } from "../../../src/cli/members/merge-history.ts";
 import { mergeMetrics } from "../../../src/cli/members/merge-metrics.ts";
-import { foundingTopology } from "../../../src/ring/membership/founding.ts";
-import type { ClusterOptions } from "../../../src/ring/placement/cluster-options.ts";
-import { rackToJoin } from "../../../src/ring/placement/peer-layout.ts";
-import { readPeerList } from "../../../src/ring/placement/peer-list.ts";
+import { foundingTopology } from "../../../src/cluster/membership/founding.ts";
+import type { ClusterOptions } from "../../../src/cluster/placement/cluster-options.ts";
+import { rackToJoin } from "../../../src/cluster/placement/peer-layout.ts";
+import { readPeerList } from "../../../src/cluster/placement/peer-list.ts";
 import { ServingMembers } from "../../../src/server/clustering/serving-members.ts";
 
 function membersIn(line: string, environment = {}, file = "") {

@@ -5,8 +5,8 @@ import { ringText } from "../../../src/cli/status/ring.ts";
 import { standaloneText } from "../../../src/cli/status/standalone.ts";
 import { statusText } from "../../../src/cli/status/status.ts";
 import { summaryText } from "../../../src/cli/status/summary.ts";
+import type { MemberDescription, RingDescription } from "../../../src/cluster/report/view.ts";
 import type { DescribedGroup } from "../../../src/group/status/described-group.ts";
-import type { MemberDescription, RingDescription } from "../../../src/ring/report/view.ts";
 
 const NOW = 1_700_000_000_000;
 

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { formatHostPort, parseHostPort } from "../../../src/base/host-port.ts";
 import { SILENT } from "../../../src/base/logger.ts";
+import { readPeerList } from "../../../src/cluster/placement/peer-list.ts";
 import { findOwnPeer, type ListenSource } from "../../../src/conf/own-peer.ts";
-import { readPeerList } from "../../../src/ring/placement/peer-list.ts";
 import { addressesInHostsFile } from "../../../src/runtime/node/net/hosts-file.ts";
 
 const NAMES: Record<string, string[]> = {

@@ -1,16 +1,16 @@
 // Slow writes and their causes, as status, the metrics and the log report them, in virtual time.
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Sample } from "../../../src/base/metrics.ts";
+import { describeRing } from "../../../src/cluster/report/view.ts";
 import { healthOfStandalone } from "../../../src/doors/node-health.ts";
 import { WriteHealth, watchWrites } from "../../../src/doors/write-health/write-health.ts";
 import { bottleneckNote } from "../../../src/health/slow-writes.ts";
-import { describeRing } from "../../../src/ring/report/view.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
 import { CALM_PATH } from "../../../src/sim/network.ts";
 import { DiskMeter } from "../../../src/store/disk/disk-meter.ts";
 import { busy } from "../../../src/strict/error.ts";
-import { groupOf, SLOW_RAFT, strictRing } from "../ring/membership/strict-ring.ts";
+import { groupOf, SLOW_RAFT, strictRing } from "../cluster/membership/strict-ring.ts";
 import { type Connection, QUORUM, SimulatedRing, THREE } from "../ring/simulated-ring.ts";
 import { TestNode } from "../server/node-under-test.ts";
 

@@ -1,8 +1,8 @@
 // Tests the estimate of a peer's clock on a link that queues data in one direction.
 import { expect, it } from "vitest";
+import { hasDistantClock } from "../../../src/cluster/peers/clock-watch.ts";
 import type { LinkSession } from "../../../src/link/link.ts";
 import { RoundTrip } from "../../../src/link/round-trip.ts";
-import { hasDistantClock } from "../../../src/ring/peers/clock-watch.ts";
 
 type Ping = readonly [outMs: number, backMs: number, peerAheadMs: number];
 

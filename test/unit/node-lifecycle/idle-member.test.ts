@@ -8,8 +8,8 @@ import { limitToContainer } from "../../../src/runtime/node/server-container.ts"
 import { type EmbeddedStore, TICK_SLOTS } from "../../../src/store/embedded-store.ts";
 import { IdleWork } from "../../../src/store/idle-work.ts";
 import { SweepStatistics } from "../../../src/store/sweep-statistics.ts";
+import { strictRing } from "../cluster/membership/strict-ring.ts";
 import { leadersFirst, RawClient } from "../doors/watch/watched-cluster.ts";
-import { strictRing } from "../ring/membership/strict-ring.ts";
 import { RuleRing } from "../ring/rules/ring-under-rule.ts";
 import { THREE } from "../ring/simulated-ring.ts";
 import { Member } from "../strict/machine-under-test.ts";

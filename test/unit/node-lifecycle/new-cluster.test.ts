@@ -1,10 +1,10 @@
 // Tests how a node without a stored membership chooses between a strict cluster and a ring.
 import { describe, expect, it } from "vitest";
 import { Settings } from "../../../src/base/settings/settings.ts";
+import { foundingTopology } from "../../../src/cluster/membership/founding.ts";
+import { readPeerList } from "../../../src/cluster/placement/peer-list.ts";
 import { modeOf, modeQuestion } from "../../../src/node-lifecycle/start/new-cluster.ts";
 import { seedLevels } from "../../../src/node-lifecycle/start/seed-levels.ts";
-import { foundingTopology } from "../../../src/ring/membership/founding.ts";
-import { readPeerList } from "../../../src/ring/placement/peer-list.ts";
 
 const SELF = { host: "10.0.0.1", port: 8101 };
 const THREE = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { PLAIN } from "../../../src/cli/output/colours.ts";
 import { regionsText } from "../../../src/cli/status/regions.ts";
-import type { RingDescription } from "../../../src/ring/report/view.ts";
+import type { RingDescription } from "../../../src/cluster/report/view.ts";
 
 it("lists a region that waits to join, and every limit that can fill a region", () => {
   const regions = { primary: "enam", behind: [], joining: ["apac"], retiring: [] };

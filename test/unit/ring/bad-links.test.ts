@@ -1,12 +1,12 @@
 // Tests that every member counts the broken and slow links of all members, and only lasting ones.
 import { expect, it } from "vitest";
+import { tolerancesOf } from "../../../src/cluster/report/tolerance.ts";
+import { describeRing } from "../../../src/cluster/report/view.ts";
 import { bottleneckNote } from "../../../src/health/slow-writes.ts";
-import { tolerancesOf } from "../../../src/ring/report/tolerance.ts";
-import { describeRing } from "../../../src/ring/report/view.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../src/sim/network/shared-link.ts";
 import { breadth } from "../../breadth.ts";
-import { groupOf, strictRing } from "./membership/strict-ring.ts";
+import { groupOf, strictRing } from "../cluster/membership/strict-ring.ts";
 import { QUORUM, SIX, SimulatedRing, THREE } from "./simulated-ring.ts";
 
 const healthAt = ({ served }: SimNode) => served!.clusterHealth!();

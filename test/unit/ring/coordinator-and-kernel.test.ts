@@ -2,7 +2,7 @@
 // in the same random order, both must reply alike at the same moments and end with the same
 // records.
 import { describe, expect, it } from "vitest";
-import { LEVELS } from "../../../src/ring/quorum/levels.ts";
+import { LEVELS } from "../../../src/cluster/quorum/levels.ts";
 import { LINK_FLAG, NOT_TOLD, SELF_FLAG } from "../../../src/store/kernel/kernel-ring.ts";
 import {
   compareStamps,

@@ -1,8 +1,8 @@
 // The lag between datacenters, compared with the age of the writes that clients cannot read yet.
 import { describe, expect, it } from "vitest";
 import { statusText } from "../../../src/cli/status/status.ts";
+import { describeRing } from "../../../src/cluster/report/view.ts";
 import { RingReport } from "../../../src/ring/report/report.ts";
-import { describeRing } from "../../../src/ring/report/view.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { CALM_PATH } from "../../../src/sim/network.ts";
 import { breadth } from "../../breadth.ts";

@@ -1,7 +1,7 @@
 // Tests which members are compared for the warning about settings.
 import { expect, it } from "vitest";
+import { differingSettings } from "../../../src/cluster/report/differing-settings.ts";
 import { type MemberCondition, shardName } from "../../../src/gossip/member-condition.ts";
-import { differingSettings } from "../../../src/ring/report/differing-settings.ts";
 
 interface Seen {
   readonly settings?: Record<string, string>;

@@ -6,21 +6,21 @@
 import { RingletError } from "../../../src/base/errors.ts";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { SILENT } from "../../../src/base/logger.ts";
-import { decodeBatch, FRAME, FRAME_FLAG, frameHead } from "../../../src/link/frame.ts";
-import type { ClientOptions } from "../../../src/ring/commands/client-command.ts";
-import { buildPlacement, type Placement } from "../../../src/ring/placement/placement.ts";
+import { buildPlacement, type Placement } from "../../../src/cluster/placement/placement.ts";
 import {
   buildTopology,
   type Member,
   type ReplicaSet,
-} from "../../../src/ring/placement/topology.ts";
-import type { ConsistencyLevel } from "../../../src/ring/quorum/levels.ts";
+} from "../../../src/cluster/placement/topology.ts";
+import type { ConsistencyLevel } from "../../../src/cluster/quorum/levels.ts";
 import type {
   QuorumOptions,
   QuorumOutcome,
   RequestHandler,
   RingPort,
-} from "../../../src/ring/ring-api.ts";
+} from "../../../src/cluster/ring-api.ts";
+import { decodeBatch, FRAME, FRAME_FLAG, frameHead } from "../../../src/link/frame.ts";
+import type { ClientOptions } from "../../../src/ring/commands/client-command.ts";
 import { RingCommands } from "../../../src/ring/ring-commands.ts";
 import type { Key } from "../../../src/store/database.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";

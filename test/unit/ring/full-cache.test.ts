@@ -1,7 +1,7 @@
 // Simulated caches that fill with tombstones while two members are away in turn.
 import { expect, it, vi } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
-import { PeerDriver } from "../../../src/ring/peers/peer-driver.ts";
+import { PeerDriver } from "../../../src/cluster/peers/peer-driver.ts";
 import { isError } from "../../../src/sim/client/replies.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { breadth } from "../../breadth.ts";

@@ -1,10 +1,10 @@
 // The health of simulated rings in which members cannot store, compared with the keys that they have.
 import { expect, it, onTestFinished, vi } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
-import { Voter } from "../../../src/ring/membership/ballots.ts";
+import { Voter } from "../../../src/cluster/membership/ballots.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { SimDisk } from "../../../src/sim/disk.ts";
-import { groupOf, SLOW_RAFT, strictRing } from "./membership/strict-ring.ts";
+import { groupOf, SLOW_RAFT, strictRing } from "../cluster/membership/strict-ring.ts";
 import { QUORUM, SIX, SimulatedRing, THREE, TWO_DATACENTERS } from "./simulated-ring.ts";
 
 const healthAt = ({ served }: SimNode) => served!.clusterHealth!();

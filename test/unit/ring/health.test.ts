@@ -1,6 +1,6 @@
 // The health verdict of simulated clusters, compared with what clients see when members fail.
 import { expect, it, vi } from "vitest";
-import { tolerancesOf } from "../../../src/ring/report/tolerance.ts";
+import { tolerancesOf } from "../../../src/cluster/report/tolerance.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { SimulatedRing } from "./simulated-ring.ts";
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import { publishedAddresses } from "../../../src/cluster/report/published-addresses.ts";
 import { consoleUrlOf } from "../../../src/console/overview/console-url.ts";
-import { publishedAddresses } from "../../../src/ring/report/published-addresses.ts";
 
 const at = (host: string) => ({ clients: { host, port: 1 }, stats: { host, port: 2 } });
 

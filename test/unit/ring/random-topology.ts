@@ -2,9 +2,13 @@
  * Generates random clusters for placement tests, with any hash, tag and distribution, and several
  * datacenters, racks and tokens.
  */
+
+import type {
+  ClusterOptions,
+  Distribution,
+} from "../../../src/cluster/placement/cluster-options.ts";
+import { buildTopology, type Topology } from "../../../src/cluster/placement/topology.ts";
 import { HASH_NAMES, type HashName, wordsOf } from "../../../src/codec/hash.ts";
-import type { ClusterOptions, Distribution } from "../../../src/ring/placement/cluster-options.ts";
-import { buildTopology, type Topology } from "../../../src/ring/placement/topology.ts";
 import type { RandomSource } from "../store/random-source.ts";
 
 export interface ClusterShape {

@@ -8,7 +8,7 @@ import {
 } from "../../../src/doors/admin-http/readiness.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { breadth } from "../../breadth.ts";
-import { strictRing } from "./membership/strict-ring.ts";
+import { strictRing } from "../cluster/membership/strict-ring.ts";
 import { QUORUM, SIX, SimulatedRing, THREE } from "./simulated-ring.ts";
 
 type Three = [SimNode, SimNode, SimNode];

@@ -1,11 +1,11 @@
 /** A fake of the ring as operators see it. Tests can set every part. */
 
+import { buildPlacement } from "../../../src/cluster/placement/placement.ts";
+import { buildTopology } from "../../../src/cluster/placement/topology.ts";
+import type { HintCounts } from "../../../src/cluster/report/hints-view.ts";
+import type { MemberView, RepairView, RingView } from "../../../src/cluster/report/view.ts";
 import type { Finding } from "../../../src/gossip/failure-detector.ts";
 import { newLinkCounters } from "../../../src/link/counters.ts";
-import type { HintCounts } from "../../../src/ring/hints/hints-view.ts";
-import { buildPlacement } from "../../../src/ring/placement/placement.ts";
-import { buildTopology } from "../../../src/ring/placement/topology.ts";
-import type { MemberView, RepairView, RingView } from "../../../src/ring/report/view.ts";
 import type { RingCounter } from "../../../src/store/kernel/kernel-ring.ts";
 import { Histogram } from "../../reference/histogram.ts";
 import { codec } from "../codec/codec-under-test.ts";

@@ -1,9 +1,9 @@
 // Tests that settings change the traffic between members, each in contrast with its default.
 import { expect, it, vi } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
+import { REQUEST_KIND } from "../../../src/cluster/ring-api.ts";
 import { Membership } from "../../../src/gossip/membership.ts";
 import { Ring } from "../../../src/ring/ring.ts";
-import { REQUEST_KIND } from "../../../src/ring/ring-api.ts";
 import { begin, done } from "../group/counting-group.ts";
 import { startRing } from "./commands/simulated-ring.ts";
 

@@ -12,11 +12,11 @@ import {
   settingNames,
 } from "../../../src/base/settings/setting-table.ts";
 import { Settings } from "../../../src/base/settings/settings.ts";
+import { keepSharedSettings } from "../../../src/cluster/membership/persisted.ts";
+import { CLUSTER_READERS } from "../../../src/cluster/placement/cluster-readers.ts";
 import { CLUSTER_OPTIONS } from "../../../src/conf/cluster-settings.ts";
 import { readEdgeOptions } from "../../../src/edge/edge-options.ts";
 import { readLocalOptions } from "../../../src/local/local-options.ts";
-import { keepSharedSettings } from "../../../src/ring/membership/persisted.ts";
-import { CLUSTER_READERS } from "../../../src/ring/placement/cluster-readers.ts";
 import { webRuntime } from "../../../src/runtime/web/web-runtime.ts";
 import { warnOfIneffectiveSettings } from "../../../src/runtime/workers/ineffective-settings.ts";
 import type { MemberStart } from "../../../src/runtime/workers/member-parts.ts";

@@ -1,7 +1,7 @@
 // Tests in a simulated network that a cache frees dead data before live keys, but only if no replica
 // needs it, and that it repairs evicted keys in few requests.
 import { expect, it, onTestFinished, vi } from "vitest";
-import { REQUEST_KIND } from "../../../src/ring/ring-api.ts";
+import { REQUEST_KIND } from "../../../src/cluster/ring-api.ts";
 import { askNode } from "../../../src/sim/audit.ts";
 import { isError, type Reply } from "../../../src/sim/client/replies.ts";
 import { places, SimCluster } from "../../../src/sim/cluster.ts";

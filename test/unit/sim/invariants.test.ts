@@ -78,8 +78,12 @@ describe("the invariant is the first to report a broken rule:", () => {
 
   it("a topology promise never decreases", async () => {
     const { Voter } = await mutants.load(
-      { file: "ring/membership/ballots.ts", from: " || !isAbove(ballot, before.promised)", to: "" },
-      "ring/membership/ballots.ts",
+      {
+        file: "cluster/membership/ballots.ts",
+        from: " || !isAbove(ballot, before.promised)",
+        to: "",
+      },
+      "cluster/membership/ballots.ts",
     );
     const voter = new Voter({ persisted: { version: 0 }, keep: async () => {}, invariant });
     await voter.promise(1, { round: 2, by: 0 });

@@ -3,8 +3,8 @@ import { describe, expect, it } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { CALM_PATH } from "../../../src/sim/network.ts";
+import { groupOf, strictRing } from "../cluster/membership/strict-ring.ts";
 import { keepSending, runLongCommand, warningsOf, work } from "../ring/blocked-member.ts";
-import { groupOf, strictRing } from "../ring/membership/strict-ring.ts";
 import { THREE } from "../ring/simulated-ring.ts";
 
 const VALUE = "v".repeat(1_500_000);

@@ -6,7 +6,7 @@ import { strictWarningsText } from "../../../src/cli/status/strict.ts";
 import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { runRestarts } from "../../sim/strict/restarts-run.ts";
-import { groupOf, SLOW_RAFT, strictRing } from "../ring/membership/strict-ring.ts";
+import { groupOf, SLOW_RAFT, strictRing } from "../cluster/membership/strict-ring.ts";
 import { SIX, type SimulatedRing, THREE } from "../ring/simulated-ring.ts";
 
 /** After this time, a leader without a majority has stepped down, and gives its log to nobody. */

@@ -1,4 +1,4 @@
-// The numbers of the consistency levels, as in src/ring/quorum/levels.ts. The kernel coordinates
+// The numbers of the consistency levels, as in src/cluster/quorum/levels.ts. The kernel coordinates
 // the first three levels.
 
 export const LEVEL_ONE: u32 = 0;

@@ -1,5 +1,5 @@
 // Finds the replicas of a key in the routing tables, which the host writes
-// (src/ring/placement/tables.ts). Offsets are from the start of the tables, and all integers are
+// (src/cluster/placement/tables.ts). Offsets are from the start of the tables, and all integers are
 // little-endian.
 //
 //   header     0 u32 hash kind (codec/token.ts)   4 u32 opening byte of hash tags

@@ -1,7 +1,7 @@
 // Collects what the console shows without a login. It contains no key, value or argument.
 
+import type { RingDescription } from "../../../cluster/report/view.ts";
 import type { GrowthReport } from "../../../ring/growth/growth-report.ts";
-import type { RingDescription } from "../../../ring/report/view.ts";
 import { infoSnapshot } from "../../../server/commands/info/index.ts";
 import { askSummaries, type NodeSummary, summaryOf } from "../../member-summaries.ts";
 import type { ServedNode } from "../../served-node.ts";

@@ -4,9 +4,13 @@
 import type { ItemCopy, ItemEffect, ServerItems } from "../../../backend/memcached/server-items.ts";
 import { RingletError } from "../../../base/errors.ts";
 import type { Runtime } from "../../../base/runtime.ts";
-import { decodeParts, encodeAnswers, RequestBatches } from "../../peers/request-batches.ts";
-import type { Member } from "../../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../../ring-api.ts";
+import {
+  decodeParts,
+  encodeAnswers,
+  RequestBatches,
+} from "../../../cluster/peers/request-batches.ts";
+import type { Member } from "../../../cluster/placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../../../cluster/ring-api.ts";
 import {
   decodeAnswer,
   decodeMessage,

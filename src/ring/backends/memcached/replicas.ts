@@ -18,6 +18,20 @@ import type {
 import { RingletError } from "../../../base/errors.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import type { Runtime } from "../../../base/runtime.ts";
+import type { Member, ReplicaSet } from "../../../cluster/placement/topology.ts";
+import {
+  countsEveryDatacenter,
+  isMajority,
+  isSafe,
+  neededReplicas,
+} from "../../../cluster/quorum/levels.ts";
+import {
+  groupsOf,
+  mayBeRead,
+  QuorumFailure,
+  requireReach,
+} from "../../../cluster/quorum/quorum.ts";
+import type { RingPort } from "../../../cluster/ring-api.ts";
 import { RespWriter } from "../../../codec/resp-writer.ts";
 import { readOperation, writeOutcome } from "../../../commands/memcached/item-message.ts";
 import { ListedArguments } from "../../../store/arguments.ts";
@@ -26,11 +40,7 @@ import { KeyOrder } from "../../commands/key-order.ts";
 import type { CommandRunner } from "../../commands/requests/execute-server.ts";
 import type { ReplicaCommand } from "../../commands/requests/own-copy.ts";
 import { notHere, outcomeUnknown, refusedByServer } from "../../commands/ring-error.ts";
-import type { Member, ReplicaSet } from "../../placement/topology.ts";
-import { countsEveryDatacenter, isMajority, isSafe, neededReplicas } from "../../quorum/levels.ts";
-import { groupsOf, mayBeRead, QuorumFailure, requireReach } from "../../quorum/quorum.ts";
 import { quorumOf, type Said } from "../../quorum/quorum-of.ts";
-import type { RingPort } from "../../ring-api.ts";
 import type { ItemRequests } from "./item-requests.ts";
 
 export interface ComparedReplicasParts {

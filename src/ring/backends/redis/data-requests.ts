@@ -11,10 +11,10 @@
  */
 
 import type { Runtime } from "../../../base/runtime.ts";
+import { RequestBatches } from "../../../cluster/peers/request-batches.ts";
+import type { Member } from "../../../cluster/placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../../../cluster/ring-api.ts";
 import { FRAME, frameHead, view } from "../../../link/frame.ts";
-import { RequestBatches } from "../../peers/request-batches.ts";
-import type { Member } from "../../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../../ring-api.ts";
 
 /** A replica's response to a frame. "failed" means that it failed or its outcome is unknown. */
 export type DataAnswer =

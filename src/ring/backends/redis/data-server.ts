@@ -3,6 +3,8 @@
 import { isServerFailure } from "../../../backend/redis/server-failures.ts";
 import type { StampedStore } from "../../../backend/redis/stamped-store.ts";
 import { RingletError } from "../../../base/errors.ts";
+import { decodeParts, encodeAnswers } from "../../../cluster/peers/request-batches.ts";
+import { REQUEST_KIND } from "../../../cluster/ring-api.ts";
 import {
   decodeBatch,
   decodeRead,
@@ -15,8 +17,6 @@ import { NOT_TOLD } from "../../../store/kernel/kernel-ring.ts";
 import { effectFrame } from "../../../store/replication/effect.ts";
 import { compareStamps, stampFrom, timeOf } from "../../../store/replication/stamp.ts";
 import { notHere } from "../../commands/ring-error.ts";
-import { decodeParts, encodeAnswers } from "../../peers/request-batches.ts";
-import { REQUEST_KIND } from "../../ring-api.ts";
 import {
   type DataAnswer,
   type DataRequests,

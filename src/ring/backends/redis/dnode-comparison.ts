@@ -22,10 +22,10 @@ import { FieldWriter } from "../../../base/fields.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { Runtime, Timer } from "../../../base/runtime.ts";
+import type { Member, ReplicaSet } from "../../../cluster/placement/topology.ts";
+import { majority } from "../../../cluster/quorum/levels.ts";
+import { REQUEST_KIND, type RingPort } from "../../../cluster/ring-api.ts";
 import type { RespValue } from "../../../codec/resp-value.ts";
-import type { Member, ReplicaSet } from "../../placement/topology.ts";
-import { majority } from "../../quorum/levels.ts";
-import { REQUEST_KIND, type RingPort } from "../../ring-api.ts";
 
 export interface DnodeComparisonParts {
   readonly ring: RingPort;

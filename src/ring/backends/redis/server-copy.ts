@@ -6,6 +6,8 @@ import { isServerFailure, wasNotSent } from "../../../backend/redis/server-failu
 import type { StampedStore } from "../../../backend/redis/stamped-store.ts";
 import { ServerRefusal } from "../../../backend/server-trouble.ts";
 import type { RingletError } from "../../../base/errors.ts";
+import type { Member } from "../../../cluster/placement/topology.ts";
+import type { QuorumOptions, QuorumOutcome, RingPort } from "../../../cluster/ring-api.ts";
 import { decodeWrite, encodeRead, FRAME_FLAG } from "../../../link/frame.ts";
 import { effectFrame } from "../../../store/replication/effect.ts";
 import {
@@ -29,9 +31,7 @@ import type {
   TransactionReplies,
 } from "../../commands/requests/own-copy.ts";
 import { notHere, outcomeUnknown, refusedByServer } from "../../commands/ring-error.ts";
-import type { Member } from "../../placement/topology.ts";
 import { quorumOf, type Said } from "../../quorum/quorum-of.ts";
-import type { QuorumOptions, QuorumOutcome, RingPort } from "../../ring-api.ts";
 import type { DataRequests } from "./data-requests.ts";
 import { walkOn } from "./server-walks.ts";
 import { ToldWrites } from "./told-writes.ts";

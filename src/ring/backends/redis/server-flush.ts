@@ -13,6 +13,9 @@ import type { StampedStore } from "../../../backend/redis/stamped-store.ts";
 import { RingletError } from "../../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import type { Logger } from "../../../base/logger.ts";
+import type { Member } from "../../../cluster/placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../../../cluster/ring-api.ts";
+import { floorIn } from "../../../cluster/stamps/floors.ts";
 import { encodeFloor, type FloorFrame } from "../../../link/frame.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { applyFrame } from "../../../store/replication/apply.ts";
@@ -24,9 +27,6 @@ import {
   stampFrom,
   timeOf,
 } from "../../../store/replication/stamp.ts";
-import type { Member } from "../../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../../ring-api.ts";
-import { floorIn } from "../../stamps/floors.ts";
 
 export interface ServerFlushParts {
   readonly ring: RingPort;

@@ -17,11 +17,11 @@ import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { Runtime } from "../../../base/runtime.ts";
+import type { MemberEvent } from "../../../cluster/peers/peers.ts";
+import type { Member } from "../../../cluster/placement/topology.ts";
+import { REQUEST_KIND } from "../../../cluster/ring-api.ts";
 import { contentOf, isError } from "../../../engine/encoded-replies.ts";
 import { storageRefused } from "../../commands/multi-key/reply-parts.ts";
-import type { MemberEvent } from "../../peers/peers.ts";
-import type { Member } from "../../placement/topology.ts";
-import { REQUEST_KIND } from "../../ring-api.ts";
 import type { DataRing } from "./data-requests.ts";
 
 export interface ServerFunctionsParts {

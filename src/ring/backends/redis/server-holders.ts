@@ -8,6 +8,8 @@ import type { StampedStore } from "../../../backend/redis/stamped-store.ts";
 import { RingletError } from "../../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import type { Runtime } from "../../../base/runtime.ts";
+import type { Member, ReplicaSet } from "../../../cluster/placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../../../cluster/ring-api.ts";
 import {
   compareStamps,
   NEWEST,
@@ -17,8 +19,6 @@ import {
   stampFrom,
   timeOf,
 } from "../../../store/replication/stamp.ts";
-import type { Member, ReplicaSet } from "../../placement/topology.ts";
-import { REQUEST_KIND, type RingPort } from "../../ring-api.ts";
 
 export interface ServerHoldersParts {
   readonly ring: RingPort;

@@ -4,6 +4,7 @@
 import { SIDE_DATABASE } from "../../../backend/redis/scripts.ts";
 import type { StampedStore } from "../../../backend/redis/stamped-store.ts";
 import { RingletError } from "../../../base/errors.ts";
+import type { RingPort } from "../../../cluster/ring-api.ts";
 import { concat } from "../../../codec/concat.ts";
 import { decodeWrite } from "../../../link/frame.ts";
 import { DATABASES } from "../../../store/kernel/kernel.ts";
@@ -12,7 +13,6 @@ import { effectFrame } from "../../../store/replication/effect.ts";
 import { before, OLDEST, stampFrom } from "../../../store/replication/stamp.ts";
 import type { RecordPages } from "../../catch-up/copies.ts";
 import { PAGE_FORMAT } from "../../catch-up/page-format.ts";
-import type { RingPort } from "../../ring-api.ts";
 
 export interface ServerPagesParts {
   readonly port: RingPort;

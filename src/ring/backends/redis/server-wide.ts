@@ -6,13 +6,17 @@ import { troubleIn } from "../../../backend/server-trouble.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import { keywordOf, latin1 } from "../../../base/latin1.ts";
 import type { Runtime } from "../../../base/runtime.ts";
+import {
+  decodeParts,
+  encodeAnswers,
+  RequestBatches,
+} from "../../../cluster/peers/request-batches.ts";
+import type { Member } from "../../../cluster/placement/topology.ts";
+import { REQUEST_KIND } from "../../../cluster/ring-api.ts";
 import { errorReply, integerOf, isError } from "../../../engine/encoded-replies.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import type { CommandTable, KeyspaceCommand } from "../../commands/local-commands.ts";
 import { storageRefused } from "../../commands/multi-key/reply-parts.ts";
-import { decodeParts, encodeAnswers, RequestBatches } from "../../peers/request-batches.ts";
-import type { Member } from "../../placement/topology.ts";
-import { REQUEST_KIND } from "../../ring-api.ts";
 import type { DataRing } from "./data-requests.ts";
 import { asksAllServers, mergePubsub } from "./pubsub-replies.ts";
 import type { ServerFunctions } from "./server-functions.ts";

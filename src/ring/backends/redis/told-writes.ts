@@ -2,8 +2,8 @@
 // overtake such a write, or it would run on the old value.
 
 import { latin1 } from "../../../base/latin1.ts";
+import type { Member } from "../../../cluster/placement/topology.ts";
 import { decodeBatch, decodeWrite, FRAME, frameHead } from "../../../link/frame.ts";
-import type { Member } from "../../placement/topology.ts";
 
 export class ToldWrites {
   /** For each member and key, the pending response to the most recent write. */

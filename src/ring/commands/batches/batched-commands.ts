@@ -3,16 +3,16 @@
 
 import { RingletError } from "../../../base/errors.ts";
 import { sleep } from "../../../base/sleep.ts";
+import { partsOf } from "../../../cluster/command-keys.ts";
+import { executorOrder } from "../../../cluster/placement/executors.ts";
+import type { Member } from "../../../cluster/placement/member.ts";
+import type { ReplicaSet } from "../../../cluster/placement/topology.ts";
+import { mayBeRead } from "../../../cluster/quorum/quorum.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import type { Origin } from "../../../engine/origin.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
-import { executorOrder } from "../../placement/executors.ts";
-import type { Member } from "../../placement/member.ts";
-import type { ReplicaSet } from "../../placement/topology.ts";
-import { mayBeRead } from "../../quorum/quorum.ts";
 import { isBlind } from "../blind-writes.ts";
-import { partsOf } from "../command-keys.ts";
 import { walkerOf } from "../key-walks.ts";
 import { bytesOf } from "../local-commands.ts";
 import { AcrossOwners, IN_ONE_STEP } from "../multi-key/across-owners.ts";

@@ -1,10 +1,10 @@
 // The types of the entries of host runs, and the interface through which they are sent.
 
+import type { Member } from "../../../cluster/placement/member.ts";
+import type { ReplicaSet } from "../../../cluster/placement/topology.ts";
+import type { ConsistencyLevel } from "../../../cluster/quorum/levels.ts";
 import type { Origin } from "../../../engine/origin.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
-import type { Member } from "../../placement/member.ts";
-import type { ReplicaSet } from "../../placement/topology.ts";
-import type { ConsistencyLevel } from "../../quorum/levels.ts";
 
 /** The client state that affects an entry. */
 export interface EntryOptions {

@@ -3,8 +3,8 @@
 // pipeline order "all", a round ends where the replica set changes, so the commands take effect in
 // the order in which the client sent them. With "key", only the order within a replica set is kept.
 
-import type { ReplicaSet } from "../../placement/topology.ts";
-import { isSafe } from "../../quorum/levels.ts";
+import type { ReplicaSet } from "../../../cluster/placement/topology.ts";
+import { isSafe } from "../../../cluster/quorum/levels.ts";
 import type { EntrySender, RoutedEntry } from "./entries.ts";
 
 interface Waiting {

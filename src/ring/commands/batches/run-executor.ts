@@ -4,17 +4,21 @@
 import { RingletError } from "../../../base/errors.ts";
 import { FieldWriter } from "../../../base/fields.ts";
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
+import { isSameSet, ownersOfAll } from "../../../cluster/command-keys.ts";
+import type { ReplicaSet } from "../../../cluster/placement/topology.ts";
+import {
+  type ConsistencyLevel,
+  majority,
+  readLevelOfWrite,
+} from "../../../cluster/quorum/levels.ts";
+import type { Reach } from "../../../cluster/quorum/quorum.ts";
 import { concat } from "../../../codec/concat.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
 import { DECLINED } from "../../../store/slices/long-removal.ts";
-import type { ReplicaSet } from "../../placement/topology.ts";
-import { type ConsistencyLevel, majority, readLevelOfWrite } from "../../quorum/levels.ts";
-import type { Reach } from "../../quorum/quorum.ts";
 import { maxBatchBytes } from "../../quorum/replication-frames.ts";
 import { groupsOfKeys, KEY_LIST_FACTOR } from "../claims/key-lists.ts";
 import type { LookingExecutor } from "../claims/looking-executor.ts";
 import { type EarlyResult, MAX_EARLY_RESULT_BYTES } from "../claims/receipts.ts";
-import { isSameSet, ownersOfAll } from "../command-keys.ts";
 import type { RingContext } from "../ring-context.ts";
 import { crossOwnerTransaction, notHere } from "../ring-error.ts";
 import { allowsUndeclaredKeys } from "../script-reach.ts";

@@ -5,6 +5,7 @@
 
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
 import { fromLatin1 } from "../../../base/latin1.ts";
+import type { ReplicaSet } from "../../../cluster/placement/topology.ts";
 import { errorReply, itemEnd } from "../../../engine/encoded-replies.ts";
 import {
   type ForwardedRun,
@@ -16,7 +17,6 @@ import type { Origin } from "../../../engine/origin.ts";
 import { markRefusal } from "../../../engine/refusals.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { replyTooLong } from "../../../store/reply.ts";
-import type { ReplicaSet } from "../../placement/topology.ts";
 import { runKernelOf } from "./run-kernel.ts";
 import { replying, type Unanswered } from "./run-transactions.ts";
 

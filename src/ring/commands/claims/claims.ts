@@ -11,16 +11,21 @@
 import { RingletError } from "../../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import type { Runtime } from "../../../base/runtime.ts";
+import { hasSuccessor, precedes } from "../../../cluster/placement/executors.ts";
+import type { Member } from "../../../cluster/placement/member.ts";
+import type { Placement } from "../../../cluster/placement/placement.ts";
+import { type ReplicaSet, takersOf } from "../../../cluster/placement/topology.ts";
+import { majority } from "../../../cluster/quorum/levels.ts";
+import { QuorumFailure } from "../../../cluster/quorum/quorum.ts";
+import {
+  type ExecutorClaims,
+  expiryOf,
+  REQUEST_KIND,
+  type RingPort,
+} from "../../../cluster/ring-api.ts";
+import { observeStamp } from "../../../cluster/stamps/stamp-limit.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
-import { hasSuccessor, precedes } from "../../placement/executors.ts";
-import type { Member } from "../../placement/member.ts";
-import type { Placement } from "../../placement/placement.ts";
-import { type ReplicaSet, takersOf } from "../../placement/topology.ts";
 import { NO_BALLOT } from "../../quorum/executed-frames.ts";
-import { majority } from "../../quorum/levels.ts";
-import { QuorumFailure } from "../../quorum/quorum.ts";
-import { type ExecutorClaims, expiryOf, REQUEST_KIND, type RingPort } from "../../ring-api.ts";
-import { observeStamp } from "../../stamps/stamp-limit.ts";
 import { HeldElsewhere, notHere } from "../ring-error.ts";
 import { HeldRemovals, type HeldRemovalsParts } from "./held-removals.ts";
 import { entryAt, groupsOfKeys, keysIn } from "./key-lists.ts";

@@ -3,7 +3,7 @@
 // *partner*. The other replica is asked as well if the partner fails or is late.
 
 import type { Runtime } from "../../../base/runtime.ts";
-import type { Member } from "../../placement/member.ts";
+import type { Member } from "../../../cluster/placement/member.ts";
 import type { Said } from "../../quorum/quorum-of.ts";
 
 /** How long a look waits for the partner alone, in ms. A replica that is slower is never a partner. */

@@ -3,36 +3,41 @@
 // once the cluster has switched to the current format.
 
 import { FRAME_AT } from "../../../base/layouts/frames.ts";
-import { FRAME } from "../../../link/frame.ts";
-import { executorOrder } from "../../placement/executors.ts";
+import { executorOrder } from "../../../cluster/placement/executors.ts";
 import {
   besideOf,
   type ReplicaSet,
   receiversOf,
   withinDatacenter,
-} from "../../placement/topology.ts";
-import {
-  type ExecutedHeader,
-  executedFrames,
-  NO_BALLOT,
-  SLICE,
-} from "../../quorum/executed-frames.ts";
+} from "../../../cluster/placement/topology.ts";
 import {
   countsEveryDatacenter,
   isSafe,
   neededReplicas,
   readLevelOfWrite,
-} from "../../quorum/levels.ts";
+} from "../../../cluster/quorum/levels.ts";
 import {
   acknowledgementsFor,
   groupsOf,
   QuorumFailure,
   type Reach,
   requireTakers,
-} from "../../quorum/quorum.ts";
+} from "../../../cluster/quorum/quorum.ts";
+import { expiryOf } from "../../../cluster/ring-api.ts";
+import {
+  LIMIT_AHEAD_MS,
+  latestStart,
+  nextStamp,
+  stampLimit,
+} from "../../../cluster/stamps/stamp-limit.ts";
+import { FRAME } from "../../../link/frame.ts";
+import {
+  type ExecutedHeader,
+  executedFrames,
+  NO_BALLOT,
+  SLICE,
+} from "../../quorum/executed-frames.ts";
 import { maxBatchBytes } from "../../quorum/replication-frames.ts";
-import { expiryOf } from "../../ring-api.ts";
-import { LIMIT_AHEAD_MS, latestStart, nextStamp, stampLimit } from "../../stamps/stamp-limit.ts";
 import type { RingContext } from "../ring-context.ts";
 import { afterSlowScript, notHere, tooLate } from "../ring-error.ts";
 import { type Claim, type Claims, TRY_AGAIN } from "./claims.ts";

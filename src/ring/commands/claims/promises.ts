@@ -9,8 +9,8 @@
 // a replica advances its clock past that limit when it promises another member.
 
 import type { Invariant } from "../../../base/invariant.ts";
-import { groupsOfSets } from "../../placement/executors.ts";
-import type { Interval, Placement } from "../../placement/placement.ts";
+import { groupsOfSets } from "../../../cluster/placement/executors.ts";
+import type { Interval, Placement } from "../../../cluster/placement/placement.ts";
 
 /** The promise for one group of replica sets. */
 export interface BallotPromise {

@@ -11,12 +11,12 @@
  */
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { HALF_WRITTEN } from "../../../base/outcome-texts.ts";
+import type { Merge, Part } from "../../../cluster/command-keys.ts";
+import type { RingPort } from "../../../cluster/ring-api.ts";
 import { concat } from "../../../codec/concat.ts";
 import { isError, isNull, withMore } from "../../../engine/encoded-replies.ts";
 import { syntaxError, wrongArity } from "../../../store/command.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
-import type { RingPort } from "../../ring-api.ts";
-import type { Merge, Part } from "../command-keys.ts";
 import type { ReplicaCommand } from "../requests/own-copy.ts";
 import { mergeReplies } from "./reply-parts.ts";
 

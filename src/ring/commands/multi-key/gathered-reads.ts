@@ -8,6 +8,7 @@
  */
 import { RingletError } from "../../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
+import { partsOf } from "../../../cluster/command-keys.ts";
 import { concat } from "../../../codec/concat.ts";
 import { expandPattern, patternIndexes } from "../../../commands/generic/sort-patterns.ts";
 import { contentOf, isError, isNull } from "../../../engine/encoded-replies.ts";
@@ -16,7 +17,6 @@ import { POLICIES } from "../../../store/kernel/kernel.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import type { Computation } from "../../../store/slices/computation.ts";
 import type { Slicer } from "../../../store/slices/slicer.ts";
-import { partsOf } from "../command-keys.ts";
 import type { KeyspaceCommand } from "../local-commands.ts";
 import type { RequestOptions } from "../requests/execute-request.ts";
 import type { ReplicaCommand } from "../requests/own-copy.ts";

@@ -3,6 +3,7 @@
 import { RingletError } from "../../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { MAY_HAVE_CHANGED, UNKNOWN } from "../../../base/outcome-texts.ts";
+import type { Merge, Part } from "../../../cluster/command-keys.ts";
 import {
   arrayOf,
   errorReply,
@@ -10,7 +11,6 @@ import {
   isError,
   itemsOf,
 } from "../../../engine/encoded-replies.ts";
-import type { Merge, Part } from "../command-keys.ts";
 
 /** Returns true for the error of a write that may have taken effect. */
 function isUnsure(reply: Uint8Array): boolean {

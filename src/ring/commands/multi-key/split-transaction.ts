@@ -3,10 +3,10 @@
  * (--split-transactions). Each part is atomic, but the whole is not.
  */
 
+import { isSameSet } from "../../../cluster/command-keys.ts";
+import type { ReplicaSet } from "../../../cluster/placement/topology.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import type { QueuedCommand } from "../../../engine/transaction.ts";
-import type { ReplicaSet } from "../../placement/topology.ts";
-import { isSameSet } from "../command-keys.ts";
 
 export interface SplitParts {
   /** Returns the replicas of a command's keys. Throws CROSS_OWNER if they differ. */

@@ -1,8 +1,8 @@
 // Redirects commands that this node's backend has refused or would refuse.
 
 import { RingletError } from "../../../base/errors.ts";
-import type { Member, ReplicaSet } from "../../placement/topology.ts";
-import type { RingPort } from "../../ring-api.ts";
+import type { Member, ReplicaSet } from "../../../cluster/placement/topology.ts";
+import type { RingPort } from "../../../cluster/ring-api.ts";
 
 /**
  * Returns a rejection handler that calls `elsewhere` if the command was refused without any effect.

@@ -1,6 +1,8 @@
 // Implements OwnCopy for a node that stores its keys in the embedded table.
 
 import type { Runtime } from "../../../base/runtime.ts";
+import type { Member, ReplicaSet } from "../../../cluster/placement/topology.ts";
+import type { QuorumOptions, QuorumOutcome, RingPort } from "../../../cluster/ring-api.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import type { WatchedKey } from "../../../engine/transaction.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
@@ -8,8 +10,6 @@ import { effectOf } from "../../../store/replication/effect.ts";
 import { splitFrames } from "../../../store/replication/state-frames.ts";
 import { replyTooLong } from "../../../store/reply.ts";
 import type { Slicer } from "../../../store/slices/slicer.ts";
-import type { Member, ReplicaSet } from "../../placement/topology.ts";
-import type { QuorumOptions, QuorumOutcome, RingPort } from "../../ring-api.ts";
 import type { LocalCommands } from "../local-commands.ts";
 import { ScriptReach } from "../script-reach.ts";
 import type { SoleReplica } from "../sole-replica.ts";

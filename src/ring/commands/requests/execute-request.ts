@@ -21,8 +21,8 @@
 import { RingletError } from "../../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
+import { type ConsistencyLevel, LEVELS } from "../../../cluster/quorum/levels.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
-import { type ConsistencyLevel, LEVELS } from "../../quorum/levels.ts";
 import type { RunOptions } from "../local-commands.ts";
 
 /** The options of a request. */

@@ -4,23 +4,21 @@
 // rings with backends.
 
 import { RingletError } from "../../../base/errors.ts";
-import { concat } from "../../../codec/concat.ts";
-import { NOT_TOLD } from "../../../store/kernel/kernel-ring.ts";
-import { type Effect, effectFrame } from "../../../store/replication/effect.ts";
+import { elementsOf } from "../../../cluster/command-keys.ts";
 import {
   besideOf,
   type Member,
   type ReplicaSet,
   receiversOf,
   withinDatacenter,
-} from "../../placement/topology.ts";
+} from "../../../cluster/placement/topology.ts";
 import {
   type ConsistencyLevel,
   countsEveryDatacenter,
   isSafe,
   neededToWrite,
   readLevelOfWrite,
-} from "../../quorum/levels.ts";
+} from "../../../cluster/quorum/levels.ts";
 import {
   acknowledgementsFor,
   groupsOf,
@@ -29,14 +27,16 @@ import {
   type Reach,
   requireReach,
   requireTakers,
-} from "../../quorum/quorum.ts";
+} from "../../../cluster/quorum/quorum.ts";
+import { expiryOf, type QuorumOutcome } from "../../../cluster/ring-api.ts";
+import { concat } from "../../../codec/concat.ts";
+import { NOT_TOLD } from "../../../store/kernel/kernel-ring.ts";
+import { type Effect, effectFrame } from "../../../store/replication/effect.ts";
 import { framesOf, maxBatchBytes } from "../../quorum/replication-frames.ts";
-import { expiryOf, type QuorumOutcome } from "../../ring-api.ts";
 import { isBlind } from "../blind-writes.ts";
 import { Claims } from "../claims/claims.ts";
 import { keyListOf } from "../claims/key-lists.ts";
 import { LookingExecutor } from "../claims/looking-executor.ts";
-import { elementsOf } from "../command-keys.ts";
 import type { DynomiteReplicas } from "../dynomite-replicas.ts";
 import type { RingContext } from "../ring-context.ts";
 import {

@@ -5,11 +5,11 @@ import { RingletError } from "../../../base/errors.ts";
 import { FieldReader } from "../../../base/fields.ts";
 import { RING_FORMAT } from "../../../base/ring-format.ts";
 import type { Timer } from "../../../base/runtime.ts";
-import { executorOrder, hasSuccessor } from "../../placement/executors.ts";
-import { memberName } from "../../placement/member.ts";
-import type { Member, ReplicaSet } from "../../placement/topology.ts";
-import { mayBeRead, NoReplicaFailure } from "../../quorum/quorum.ts";
-import { expiryOf, REQUEST_KIND } from "../../ring-api.ts";
+import { executorOrder, hasSuccessor } from "../../../cluster/placement/executors.ts";
+import { memberName } from "../../../cluster/placement/member.ts";
+import type { Member, ReplicaSet } from "../../../cluster/placement/topology.ts";
+import { mayBeRead, NoReplicaFailure } from "../../../cluster/quorum/quorum.ts";
+import { expiryOf, REQUEST_KIND } from "../../../cluster/ring-api.ts";
 import { hasReceipt, RECEIPT_BYTES } from "../claims/receipts.ts";
 import type { RingContext } from "../ring-context.ts";
 import {

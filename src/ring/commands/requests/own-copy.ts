@@ -3,11 +3,11 @@
  * that copy with the other replicas.
  */
 
+import type { Member, ReplicaSet } from "../../../cluster/placement/topology.ts";
+import type { QuorumOptions, QuorumOutcome } from "../../../cluster/ring-api.ts";
 import type { Origin } from "../../../engine/origin.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import type { Effect } from "../../../store/replication/effect.ts";
-import type { Member, ReplicaSet } from "../../placement/topology.ts";
-import type { QuorumOptions, QuorumOutcome } from "../../ring-api.ts";
 import type { EntryQueue } from "../batches/entry-queue.ts";
 import type { KeyspaceCommand } from "../local-commands.ts";
 import type { RequestOptions } from "./execute-request.ts";

@@ -2,7 +2,7 @@
 // 4 uses batches. The single requests in this file serve older formats, rings with backends, and the
 // commands of Dynomite peers, which must stay within the datacenter.
 
-import { mayBeRead } from "../../quorum/quorum.ts";
+import { mayBeRead } from "../../../cluster/quorum/quorum.ts";
 import type { BatchedCommands } from "../batches/batched-commands.ts";
 import { walkerOf } from "../key-walks.ts";
 import type { RingContext } from "../ring-context.ts";

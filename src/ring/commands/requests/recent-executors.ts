@@ -1,6 +1,6 @@
 // Records which members have run the writes of this node's clients, so that WAIT can ask them.
 
-import type { Member, ReplicaSet } from "../../placement/topology.ts";
+import type { Member, ReplicaSet } from "../../../cluster/placement/topology.ts";
 import type { RingContext } from "../ring-context.ts";
 
 /** When each executor last completed a write, in ms of Runtime.monotonic(). */

@@ -5,11 +5,11 @@
 import type { OwnerStart } from "../../../autopilot/parts.ts";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
+import type { ClusterOptions } from "../../../cluster/placement/cluster-options.ts";
+import { checkPreviousSecret, checkSecret } from "../../../cluster/placement/topology.ts";
 import { findMembers, type MemberSources } from "../../../conf/find-members.ts";
 import type { PeerSecurity } from "../../../link/dnode/peer-security.ts";
 import type { PeersStart } from "../../../node-lifecycle/start/meet-parts.ts";
-import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
-import { checkPreviousSecret, checkSecret } from "../../../ring/placement/topology.ts";
 import { readNamedFile } from "../files/named-file.ts";
 import { loadPemKey } from "../files/pem-key.ts";
 import { nodeHostLookup } from "../net/host-lookup.ts";

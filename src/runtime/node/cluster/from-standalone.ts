@@ -5,11 +5,11 @@
 import { RingletError } from "../../../base/errors.ts";
 import { atLevel } from "../../../base/logger.ts";
 import { HOW_TO_CHANGE_MODE } from "../../../base/mode-advice.ts";
+import { foundingTopology } from "../../../cluster/membership/founding.ts";
+import { readPeerList } from "../../../cluster/placement/peer-list.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
 import { copyGroups } from "../../../group/storage/renamed-groups.ts";
 import { modeOf } from "../../../node-lifecycle/start/new-cluster.ts";
-import { foundingTopology } from "../../../ring/membership/founding.ts";
-import { readPeerList } from "../../../ring/placement/peer-list.ts";
 import { copyUsers } from "../../../server/users/users.ts";
 import { storedOwner } from "../../../store/disk/stored-owner.ts";
 import { writeFirstState } from "../../../strict/disk/first-state.ts";

@@ -1,9 +1,9 @@
 /** Implements node.leave(), `leaveOnStop` and the removal of members that an application embeds. */
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
+import { HOW_TO_JOIN } from "../../../cluster/membership/agreed-members.ts";
+import { handOver, handOverBeforeStop } from "../../../cluster/membership/leaving.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
-import { HOW_TO_JOIN } from "../../../ring/membership/agreed-members.ts";
-import { handOver, handOverBeforeStop } from "../../../ring/membership/leaving.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { warnVisibly } from "../visible-warning.ts";
 

@@ -6,6 +6,8 @@
 import type { Logger } from "../../../base/logger.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError, type Settings } from "../../../base/settings/settings.ts";
+import { DEFAULT_CLUSTER_NAME } from "../../../cluster/placement/cluster-options.ts";
+import { buildTopology } from "../../../cluster/placement/topology.ts";
 import type { Codec } from "../../../codec/codec.ts";
 import { type MemberDoors, memberDoors } from "../../../doors/member-doors.ts";
 import type { Capability } from "../../../link/capability.ts";
@@ -13,8 +15,6 @@ import { type ClusterParts, membership } from "../../../node-lifecycle/membershi
 import type { NodeParts } from "../../../node-lifecycle/node.ts";
 import { dynomitePeers } from "../../../ring/dynomite/dynomite-peers.ts";
 import type { OldDirectory } from "../../../ring/old-directories/decision.ts";
-import { DEFAULT_CLUSTER_NAME } from "../../../ring/placement/cluster-options.ts";
-import { buildTopology } from "../../../ring/placement/topology.ts";
 import { Conversions } from "../../../server/conversion/conversions.ts";
 import { joinOneServer } from "../../../server/whole-server/one-server.ts";
 import type { Persistence } from "../../../store/persistence.ts";
@@ -31,7 +31,7 @@ import { requireSecret } from "./require-secret.ts";
 import { type WaitingEndpointParts, WaitingEndpoints } from "./waiting-endpoints.ts";
 
 // A stopping member must not load further files, because a deployment may have replaced them.
-export { handOverBeforeStop } from "../../../ring/membership/leaving.ts";
+export { handOverBeforeStop } from "../../../cluster/membership/leaving.ts";
 export { followRemoval, leave, leaveOnStop } from "./leave.ts";
 
 export interface MemberParts {

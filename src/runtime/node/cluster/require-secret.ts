@@ -3,8 +3,8 @@ import { RingletError } from "../../../base/errors.ts";
 import { formatHostPort, isLoopback } from "../../../base/host-port.ts";
 import { LOGIN_SETTINGS } from "../../../base/settings/requires-auth.ts";
 import { SettingError, type Settings } from "../../../base/settings/settings.ts";
+import type { ClusterOptions } from "../../../cluster/placement/cluster-options.ts";
 import { meansNoSecret } from "../../../link/first-secret.ts";
-import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
 import { secretCommand } from "../local-shell.ts";
 
 /**

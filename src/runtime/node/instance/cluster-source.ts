@@ -11,7 +11,7 @@ import { type HostPort, isAnywhere, isLoopback } from "../../../base/host-port.t
 import type { Timer } from "../../../base/runtime.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import type { BucketStatus } from "../../../bucket/status.ts";
-import type { PersistedTopology } from "../../../ring/membership/persisted.ts";
+import type { PersistedTopology } from "../../../cluster/membership/persisted.ts";
 import type { ByteStream } from "../../../transport/stream.ts";
 import type { InstanceBackup } from "../bucket/instance-backup.ts";
 import { nodeLinkCrypto } from "../cluster/link-crypto.ts";

@@ -6,8 +6,8 @@ import { type HostPort, parseHostPort } from "../../../base/host-port.ts";
 import { wrongOption } from "../../../base/options/options.ts";
 import { address } from "../../../base/options/readers.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
-import { DEFAULT_PEER_PORT } from "../../../ring/placement/cluster-options.ts";
-import { splitPeers } from "../../../ring/placement/cluster-readers.ts";
+import { DEFAULT_PEER_PORT } from "../../../cluster/placement/cluster-options.ts";
+import { splitPeers } from "../../../cluster/placement/cluster-readers.ts";
 import { addressesOf } from "../net/host-lookup.ts";
 
 /** Rejects with RingletError NOT_RESOLVED or BAD_SETTING, or the error of the user's function. */

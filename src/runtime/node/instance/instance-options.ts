@@ -3,9 +3,12 @@ import { type OptionReader, readOptions, wrongOption } from "../../../base/optio
 import { callable, text, wholeNumber } from "../../../base/options/readers.ts";
 import { SettingError } from "../../../base/settings/setting-error.ts";
 import { KEY_NAMES } from "../../../base/settings/setting-options.ts";
+import {
+  type ClusterOptions,
+  DEFAULT_PEER_PORT,
+} from "../../../cluster/placement/cluster-options.ts";
+import { MIN_SECRET_LENGTH } from "../../../cluster/placement/topology.ts";
 import { MAX_EXPECTED, REPLACE_AFTER_MS } from "../../../conf/cluster-settings.ts";
-import { type ClusterOptions, DEFAULT_PEER_PORT } from "../../../ring/placement/cluster-options.ts";
-import { MIN_SECRET_LENGTH } from "../../../ring/placement/topology.ts";
 import { requireBucketKey } from "../bucket-key.ts";
 import { readClusterFiles } from "../cluster/complete-cluster.ts";
 import { refuseNoSecret } from "../cluster/require-secret.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { HOW_TO_CHANGE_MODE } from "../../../base/mode-advice.ts";
-import { type PersistedTopology, readTopology } from "../../../ring/membership/persisted.ts";
+import { type PersistedTopology, readTopology } from "../../../cluster/membership/persisted.ts";
 import { persistedFiles } from "../../../store/disk/files.ts";
 import { OURS, openDataFolder, unusable } from "../disk/data-folder.ts";
 import { removeSync, renameSync } from "../files/busy-files.ts";

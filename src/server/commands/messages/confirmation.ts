@@ -1,7 +1,7 @@
 // The confirmation that the SUBSCRIBE and UNSUBSCRIBE commands send for each channel or pattern.
 
+import type { SubscriptionKind } from "../../../cluster/messages/audience.ts";
 import type { RespWriter } from "../../../codec/resp-writer.ts";
-import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import type { Subscriber } from "../../messages/subscriber.ts";
 
 /** Writes one confirmation, including the client's remaining number of subscriptions. */

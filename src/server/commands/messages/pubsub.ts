@@ -1,8 +1,8 @@
 // PUBSUB: reports active channels and subscriber counts.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
+import type { SubscriptionKind } from "../../../cluster/messages/audience.ts";
 import { databaseOfChannel } from "../../../engine/permissions/databases-of.ts";
-import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import { Glob } from "../../../store/glob.ts";
 import {
   container,

@@ -1,6 +1,6 @@
 // SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE: subscribe a client to channels or patterns.
 
-import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
+import type { SubscriptionKind } from "../../../cluster/messages/audience.ts";
 import { CommandError, NO_KEYS } from "../../../store/command.ts";
 import { MAX_OPEN_SUBSCRIPTIONS } from "../../clustering/open-sentinel.ts";
 import { Subscriber, subscriptionNeed } from "../../messages/subscriber.ts";

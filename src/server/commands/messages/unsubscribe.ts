@@ -1,7 +1,7 @@
 // UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE: end some or all of a client's subscriptions.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
-import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
+import type { SubscriptionKind } from "../../../cluster/messages/audience.ts";
 import { NO_KEYS } from "../../../store/command.ts";
 import type { SessionCommand } from "../../session-command.ts";
 import { writeConfirmation } from "./confirmation.ts";

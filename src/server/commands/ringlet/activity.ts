@@ -1,8 +1,8 @@
 // RINGLET ACTIVITY: lets an import or an export find out if keys have changed, through any member.
 
 import { RingletError } from "../../../base/errors.ts";
+import { REQUEST_KIND, type RingPort } from "../../../cluster/ring-api.ts";
 import type { CommandRow } from "../../../engine/command-table.ts";
-import { REQUEST_KIND, type RingPort } from "../../../ring/ring-api.ts";
 import { CommandError } from "../../../store/command.ts";
 import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET } from "./family.ts";

@@ -1,7 +1,7 @@
 // Sends a JSON request to the other members, for the subcommands that `ringlet migrate` uses.
 
 import { RingletError } from "../../../base/errors.ts";
-import type { RingPort } from "../../../ring/ring-api.ts";
+import type { RingPort } from "../../../cluster/ring-api.ts";
 
 /** A member that takes longer counts as one that has not answered. */
 const TIMEOUT_MS = 2000;

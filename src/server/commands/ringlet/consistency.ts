@@ -1,7 +1,7 @@
 // RINGLET CONSISTENCY: gets or sets the connection's read and write consistency levels.
 
+import { type ConsistencyLevel, LEVELS, parseLevel } from "../../../cluster/quorum/levels.ts";
 import type { ReadsFrom } from "../../../engine/client.ts";
-import { type ConsistencyLevel, LEVELS, parseLevel } from "../../../ring/quorum/levels.ts";
 import { CommandError, syntaxError } from "../../../store/command.ts";
 import type { SessionLevels } from "../../client-state.ts";
 import { defaultLevels } from "../../default-levels.ts";

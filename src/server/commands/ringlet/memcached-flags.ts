@@ -4,12 +4,12 @@
 import { SLOTS } from "../../../base/key-slot.ts";
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { sleep } from "../../../base/sleep.ts";
+import { REQUEST_KIND, type RingPort } from "../../../cluster/ring-api.ts";
 import { encodeOperation, ITEM_COMMANDS } from "../../../commands/memcached/item-message.ts";
 import { readInteger } from "../../../commands/parse.ts";
 import { isError } from "../../../engine/encoded-replies.ts";
 import { laterBytes } from "../../../engine/kernel-driver.ts";
 import { EVERY_DATABASE } from "../../../engine/permissions/databases-of.ts";
-import { REQUEST_KIND, type RingPort } from "../../../ring/ring-api.ts";
 import { CommandError, wrongArity } from "../../../store/command.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { bytesNeeded, type ItemOperation, runItem } from "../../../store/items.ts";

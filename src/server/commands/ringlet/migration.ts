@@ -2,7 +2,7 @@
 // migration renews a lease at one member, which passes it on to the others.
 
 import type { Timer } from "../../../base/runtime.ts";
-import { REQUEST_KIND, type RingPort } from "../../../ring/ring-api.ts";
+import { REQUEST_KIND, type RingPort } from "../../../cluster/ring-api.ts";
 import { CommandError, syntaxError } from "../../../store/command.ts";
 import { isHidden } from "../../own-connections.ts";
 import type { MigrationLease } from "../../serving-state.ts";

@@ -1,8 +1,8 @@
 // RINGLET RING: lists each member with its tokens and state.
 
-import { memberName } from "../../../ring/placement/member.ts";
-import type { Member } from "../../../ring/placement/topology.ts";
-import type { RingPort } from "../../../ring/ring-api.ts";
+import { memberName } from "../../../cluster/placement/member.ts";
+import type { Member } from "../../../cluster/placement/topology.ts";
+import type { RingPort } from "../../../cluster/ring-api.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
 import { RINGLET, ringOf } from "./family.ts";
 

@@ -6,8 +6,8 @@
 // REQUEST_KIND.flushScripts and both responses are empty.
 
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
-import { broadcast } from "../../../ring/commands/broadcast.ts";
-import { REQUEST_KIND } from "../../../ring/ring-api.ts";
+import { broadcast } from "../../../cluster/quorum/broadcast.ts";
+import { REQUEST_KIND } from "../../../cluster/ring-api.ts";
 import { readFlushMode } from "../../../scripts/flush-mode.ts";
 import { CommandError } from "../../../store/command.ts";
 import type { CommandHost, SessionCommand } from "../../session-command.ts";

@@ -18,7 +18,7 @@ import { usersOf } from "../../../../src/server/users/users.ts";
 import type { SimDisk } from "../../../../src/sim/disk.ts";
 import { World } from "../../../../src/sim/world.ts";
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
-import { strictRing } from "../../ring/membership/strict-ring.ts";
+import { strictRing } from "../../cluster/membership/strict-ring.ts";
 import { THREE } from "../../ring/simulated-ring.ts";
 import { TestClient } from "../../server/node-under-test.ts";
 import { settle } from "../../sim/settle.ts";

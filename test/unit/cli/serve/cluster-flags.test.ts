@@ -2,9 +2,9 @@
 import { describe, expect, it } from "vitest";
 import { variableOf } from "../../../../src/base/settings/flag.ts";
 import { readInvocation } from "../../../../src/cli/arguments/options.ts";
+import { splitSeeds } from "../../../../src/cluster/placement/seed.ts";
+import { buildTopology } from "../../../../src/cluster/placement/topology.ts";
 import { CLUSTER_FLAGS } from "../../../../src/conf/cluster-settings.ts";
-import { splitSeeds } from "../../../../src/ring/placement/seed.ts";
-import { buildTopology } from "../../../../src/ring/placement/topology.ts";
 
 function cluster(args: readonly string[], environment: Record<string, string> = {}) {
   const invocation = readInvocation(["serve", ...args], environment);

@@ -1,8 +1,8 @@
 // Simulated clusters of each kind, with clients whose input reaches a member without delay.
 import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
+import { strictServices } from "../../cluster/membership/strict-ring.ts";
 import { type RingOptions, startRing, TWO_PER_RACK } from "../../ring/commands/simulated-ring.ts";
-import { strictServices } from "../../ring/membership/strict-ring.ts";
 import { TestClient } from "../../server/node-under-test.ts";
 import { encodeRequest } from "../../store/harness.ts";
 

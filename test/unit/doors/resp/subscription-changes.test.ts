@@ -1,7 +1,7 @@
 // Tests subscribers and publishers that are connected to different members, in simulated clusters.
 import { describe, expect, it, vi } from "vitest";
-import { EXCHANGE_WAIT_MS } from "../../../../src/ring/messages/exchanges.ts";
-import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
+import { EXCHANGE_WAIT_MS } from "../../../../src/cluster/messages/exchanges.ts";
+import { REQUEST_KIND } from "../../../../src/cluster/ring-api.ts";
 import { breadth } from "../../../breadth.ts";
 import type { TestClient } from "../../server/node-under-test.ts";
 import { LATENCY_MS, MODES, range, requests, start, strict, times } from "./cluster-clients.ts";

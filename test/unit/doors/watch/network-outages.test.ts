@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { ABANDONED } from "../../../../src/base/outcome-texts.ts";
 import { MEMCACHED_PORT } from "../../../../src/sim/places.ts";
-import { groupOf, strictRing } from "../../ring/membership/strict-ring.ts";
+import { groupOf, strictRing } from "../../cluster/membership/strict-ring.ts";
 import { QUORUM, SimulatedRing, THREE } from "../../ring/simulated-ring.ts";
 import { RawClient } from "./watched-cluster.ts";
 

@@ -5,7 +5,7 @@ import { ABANDONED } from "../../../../src/base/outcome-texts.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { replyError } from "../../../../src/client/plain-reply.ts";
 import { withLoading } from "../../../../src/engine/plain-errors.ts";
-import { groupOf } from "../../ring/membership/strict-ring.ts";
+import { groupOf } from "../../cluster/membership/strict-ring.ts";
 import { leadersFirst, RawClient, startCluster } from "./watched-cluster.ts";
 
 const [LOADING, UNKNOWN] = ["-LOADING CLUSTERDOWN", "-UNKNOWN CLUSTERDOWN"];

@@ -4,7 +4,7 @@ import type { SettingValues } from "../../../../src/base/settings/setting-table.
 import { encodeCommands } from "../../../../src/sim/client/requests.ts";
 import type { NodePlace, SimNode } from "../../../../src/sim/cluster.ts";
 import type { ByteStream } from "../../../../src/transport/stream.ts";
-import { strictRing } from "../../ring/membership/strict-ring.ts";
+import { strictRing } from "../../cluster/membership/strict-ring.ts";
 import { QUORUM, SIX, SimulatedRing, THREE } from "../../ring/simulated-ring.ts";
 
 export type Mode = "strict" | "shards" | "ring";

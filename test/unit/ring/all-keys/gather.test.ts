@@ -1,8 +1,8 @@
 // Tests commands that span all owners. One replica answers for each range, and a partial result is
 // never returned as complete.
 import { describe, expect, it } from "vitest";
+import { buildTopology } from "../../../../src/cluster/placement/topology.ts";
 import { isShort, SCAN_START, ScanCursors } from "../../../../src/ring/all-keys/scan-cursor.ts";
-import { buildTopology } from "../../../../src/ring/placement/topology.ts";
 import { failed } from "../../server/node-under-test.ts";
 import { FakeCluster, type FakeNode, SIX_MEMBERS } from "../fake-cluster.ts";
 

@@ -4,13 +4,13 @@
  */
 import { describe, expect, test } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
+import type { Range } from "../../../../src/cluster/placement/ranges.ts";
 import {
   answerCompare,
   Comparison,
   type RangeOutcome,
 } from "../../../../src/ring/anti-entropy/comparison.ts";
 import { leavesApart } from "../../../../src/ring/anti-entropy/leaves-apart.ts";
-import type { Range } from "../../../../src/ring/placement/ranges.ts";
 import { breadth } from "../../../breadth.ts";
 import { START_MS } from "../../store/store-under-test.ts";
 import { Side, write } from "./side.ts";

@@ -6,10 +6,10 @@
 import { expect, test } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
+import type { HintsSince, NodeState } from "../../../../src/cluster/peers/node-state.ts";
+import { Peers } from "../../../../src/cluster/peers/peers.ts";
 import type { LinkSession } from "../../../../src/link/link.ts";
 import { CatchingUp } from "../../../../src/ring/catch-up/catch-up-driver.ts";
-import type { HintsSince, NodeState } from "../../../../src/ring/peers/node-state.ts";
-import { Peers } from "../../../../src/ring/peers/peers.ts";
 import { DATABASES } from "../../../../src/store/kernel/kernel.ts";
 import { LATEST_STAMP } from "../../../../src/store/kernel/kernel-ring.ts";
 import { settle } from "../../server/node-under-test.ts";

@@ -1,9 +1,9 @@
 // Tests how a node catches up from other replicas, and when it may serve reads.
 
 import { describe, expect, test } from "vitest";
+import { buildPlacement } from "../../../../src/cluster/placement/placement.ts";
+import { buildTopology } from "../../../../src/cluster/placement/topology.ts";
 import { CatchUp, type PeerState } from "../../../../src/ring/catch-up/catch-up.ts";
-import { buildPlacement } from "../../../../src/ring/placement/placement.ts";
-import { buildTopology } from "../../../../src/ring/placement/topology.ts";
 import { codec } from "../../codec/codec-under-test.ts";
 
 const EMPTY: PeerState = { forgetful: true, remembersLoss: false, startedWithUs: false, stamp: 0n };

@@ -1,9 +1,9 @@
 // Tests that a replica set has one acknowledged executor, through restarts and partial partitions.
 
 import { describe, expect, it } from "vitest";
+import type { Placement } from "../../../../src/cluster/placement/placement.ts";
+import { REQUEST_KIND } from "../../../../src/cluster/ring-api.ts";
 import { Promises } from "../../../../src/ring/commands/claims/promises.ts";
-import type { Placement } from "../../../../src/ring/placement/placement.ts";
-import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import type { Reply } from "../../../../src/sim/client/replies.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { breadth } from "../../../breadth.ts";

@@ -1,10 +1,10 @@
 // Tests that a busy executor sends most looks to one replica, and when it asks the other.
 
 import { describe, expect, it, vi } from "vitest";
+import type { Member } from "../../../../src/cluster/placement/member.ts";
+import { REQUEST_KIND } from "../../../../src/cluster/ring-api.ts";
 import { LookPartners } from "../../../../src/ring/commands/claims/look-partners.ts";
-import type { Member } from "../../../../src/ring/placement/member.ts";
 import type { Said } from "../../../../src/ring/quorum/quorum-of.ts";
-import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { startRing } from "./simulated-ring.ts";
 

@@ -5,7 +5,7 @@ import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import { RECEIPT_BYTES } from "../../../../src/ring/commands/claims/receipts.ts";
 import { PEER_PORT, type SimNode } from "../../../../src/sim/cluster.ts";
 import { CALM_PATH } from "../../../../src/sim/network.ts";
-import { placeOf, ringOf } from "../membership/changing-ring.ts";
+import { placeOf, ringOf } from "../../cluster/membership/changing-ring.ts";
 import { LIST, SIZE, storedSize, words } from "./large-collections.ts";
 import { type RingOptions, startRing } from "./simulated-ring.ts";
 

@@ -6,7 +6,7 @@ import { runKernelOf } from "../../../../src/ring/commands/batches/run-kernel.ts
 import { Scripts } from "../../../../src/scripts/scripts.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { recordStamp } from "../../../../src/store/replication/record-frames.ts";
-import { strictRing } from "../membership/strict-ring.ts";
+import { strictRing } from "../../cluster/membership/strict-ring.ts";
 import { QUORUM, SIX } from "../simulated-ring.ts";
 import { type Command, type RingOptions, startRing } from "./simulated-ring.ts";
 

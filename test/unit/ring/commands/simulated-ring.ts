@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
-import { executorOrder } from "../../../../src/ring/placement/executors.ts";
+import { executorOrder } from "../../../../src/cluster/placement/executors.ts";
 import { type Reply, ReplyReader } from "../../../../src/sim/client/replies.ts";
 import { encodeCommands } from "../../../../src/sim/client/requests.ts";
 import { places, SimCluster, type SimNode } from "../../../../src/sim/cluster.ts";

@@ -1,8 +1,8 @@
 // Tests that work moves away from a slow member, and when it does not. Time is virtual.
 
 import { describe, expect, it } from "vitest";
+import { describeRing } from "../../../../src/cluster/report/view.ts";
 import { RingReport } from "../../../../src/ring/report/report.ts";
-import { describeRing } from "../../../../src/ring/report/view.ts";
 import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
 import { isError, type Reply } from "../../../../src/sim/client/replies.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";

@@ -1,8 +1,8 @@
 // Tests batches whose keys get different owners while the executor looks at the replicas.
 
 import { expect, it, vi } from "vitest";
+import { takersOf } from "../../../../src/cluster/placement/topology.ts";
 import { decodeBatch, decodeWrite, FRAME } from "../../../../src/link/frame.ts";
-import { takersOf } from "../../../../src/ring/placement/topology.ts";
 import type { Reply } from "../../../../src/sim/client/replies.ts";
 import { startRing } from "./simulated-ring.ts";
 

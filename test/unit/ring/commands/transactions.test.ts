@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
-import type { ConsistencyLevel } from "../../../../src/ring/quorum/levels.ts";
+import type { ConsistencyLevel } from "../../../../src/cluster/quorum/levels.ts";
 import { recordStamp } from "../../../../src/store/replication/record-frames.ts";
 import { clientAt, FakeCluster, type FakeNode, SIX_MEMBERS } from "../fake-cluster.ts";
 

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { restoreState, takeState } from "../../../../src/autopilot/forwarding/moved-state.ts";
 import type { RespConnection } from "../../../../src/doors/resp/connection.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
-import { strictRing } from "../membership/strict-ring.ts";
+import { strictRing } from "../../cluster/membership/strict-ring.ts";
 import { QUORUM, type SimulatedRing } from "../simulated-ring.ts";
 import { startRing, TWO_PER_RACK } from "./simulated-ring.ts";
 

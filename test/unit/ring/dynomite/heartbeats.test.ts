@@ -1,13 +1,13 @@
 // Tests the effects of members' heartbeats, with a manual clock.
 import { beforeEach, expect, it } from "vitest";
 import type { Logger } from "../../../../src/base/logger.ts";
+import { Peers } from "../../../../src/cluster/peers/peers.ts";
+import type { Member } from "../../../../src/cluster/placement/member.ts";
+import { buildTopology } from "../../../../src/cluster/placement/topology.ts";
 import { DNODE_TYPE } from "../../../../src/codec/dnode.ts";
 import type { DnodeSession } from "../../../../src/link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../../../src/link/link.ts";
 import { Heartbeats } from "../../../../src/ring/dynomite/heartbeats.ts";
-import { Peers } from "../../../../src/ring/peers/peers.ts";
-import type { Member } from "../../../../src/ring/placement/member.ts";
-import { buildTopology } from "../../../../src/ring/placement/topology.ts";
 
 const topology = buildTopology({
   tokens: "0",

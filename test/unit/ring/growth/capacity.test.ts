@@ -1,7 +1,7 @@
 // Tests the capacity of a ring, and the share of commands on two keys that have different owners.
 import { expect, it } from "vitest";
+import type { TopologyDocument } from "../../../../src/cluster/membership/document.ts";
 import { capacitiesOf } from "../../../../src/ring/growth/capacity.ts";
-import type { TopologyDocument } from "../../../../src/ring/membership/document.ts";
 
 /** Returns a ring whose racks have these numbers of members, with evenly spaced tokens. */
 function ringOf(...sizes: number[]): TopologyDocument {

@@ -5,13 +5,13 @@
  */
 
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
+import { PeerDriver } from "../../../../src/cluster/peers/peer-driver.ts";
 import type { RespWriter } from "../../../../src/codec/resp-writer.ts";
 import {
   type FeedClient,
   KernelDriver,
   type LaterReply,
 } from "../../../../src/engine/kernel-driver.ts";
-import { PeerDriver } from "../../../../src/ring/peers/peer-driver.ts";
 import { HostQuorums, type Retry } from "../../../../src/ring/quorum/host-quorums.ts";
 import { ReplyGates } from "../../../../src/ring/quorum/reply-gate.ts";
 import type { Arguments } from "../../../../src/store/arguments.ts";

@@ -2,8 +2,8 @@
 // change or both some replicas have missed. A read repairs its key, so each case has a new key.
 import { expect, it } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
+import { LIMIT_AHEAD_MS } from "../../../../src/cluster/stamps/stamp-limit.ts";
 import { commands } from "../../../../src/commands/commands.ts";
-import { LIMIT_AHEAD_MS } from "../../../../src/ring/stamps/stamp-limit.ts";
 import { type NodePlace, places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import { recordStamp } from "../../../../src/store/replication/record-frames.ts";

@@ -4,7 +4,7 @@ import type { SettingValues } from "../../../../src/base/settings/setting-table.
 import { MAJORITY_WAIT_MS } from "../../../../src/ring/old-directories/decision.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { breadth } from "../../../breadth.ts";
-import { groupOf, SLOW_RAFT, strictRing } from "../membership/strict-ring.ts";
+import { groupOf, SLOW_RAFT, strictRing } from "../../cluster/membership/strict-ring.ts";
 import { QUORUM, SIX, SimulatedRing, THREE } from "../simulated-ring.ts";
 
 const QUICK = { repairSettleMs: 6000, maxStampAheadMs: 1000, repairIntervalMs: 1000 };

@@ -4,7 +4,7 @@ import { forgetOldTable } from "../../../../src/ring/old-directories/records.ts"
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
 import { AREA } from "../../../../src/store/persistence.ts";
-import { ringOf } from "../membership/changing-ring.ts";
+import { ringOf } from "../../cluster/membership/changing-ring.ts";
 import { SimulatedRing } from "../simulated-ring.ts";
 
 /** A gap is long if it exceeds three quarters of `repairSettleMs`. */

@@ -1,6 +1,6 @@
 // Tests the consistency rules for one request on one key, with answers in any order.
 import { describe, expect, it } from "vitest";
-import type { ConsistencyLevel } from "../../../../src/ring/quorum/levels.ts";
+import type { ConsistencyLevel } from "../../../../src/cluster/quorum/levels.ts";
 import { OLDEST, type Stamp, stampFrom } from "../../../../src/store/replication/stamp.ts";
 import {
   type CoordinatedRequest,

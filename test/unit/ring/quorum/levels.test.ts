@@ -7,7 +7,7 @@ import {
   LEVELS,
   neededReplicas,
   parseLevel,
-} from "../../../../src/ring/quorum/levels.ts";
+} from "../../../../src/cluster/quorum/levels.ts";
 
 describe("a consistency level", () => {
   it.each([

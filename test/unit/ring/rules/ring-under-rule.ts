@@ -1,8 +1,8 @@
 /** A ring of complete nodes with clients in a simulated network, for the rule tests. */
 import { expect, onTestFinished } from "vitest";
 import { plainReply, type Reply } from "../../../../src/client/plain-reply.ts";
+import type { ConsistencyLevel } from "../../../../src/cluster/quorum/levels.ts";
 import { concat } from "../../../../src/codec/concat.ts";
-import type { ConsistencyLevel } from "../../../../src/ring/quorum/levels.ts";
 import { type ClusterFacts, SimCluster, type SimNode } from "../../../../src/sim/cluster.ts";
 import { CALM_PATH, Network } from "../../../../src/sim/network.ts";
 import { CLIENT_PORT, type NodePlace, places } from "../../../../src/sim/places.ts";

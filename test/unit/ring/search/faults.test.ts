@@ -1,8 +1,8 @@
 // Compares search results with brute force while members fail, join and leave.
 import { describe, expect, it, vi } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
+import { REQUEST_KIND } from "../../../../src/cluster/ring-api.ts";
 import type { Ring } from "../../../../src/ring/ring.ts";
-import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import { type NodePlace, PEER_PORT, type SimNode } from "../../../../src/sim/cluster.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import { breadth } from "../../../breadth.ts";

@@ -1,7 +1,7 @@
 // Tests how a ring replicates synonyms and dictionaries.
 import { expect, it, vi } from "vitest";
+import { REQUEST_KIND } from "../../../../src/cluster/ring-api.ts";
 import type { Ring } from "../../../../src/ring/ring.ts";
-import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { QUORUM, type SimulatedRing, THREE } from "../simulated-ring.ts";
 import { startSearchRing } from "./searching-ring.ts";

@@ -2,14 +2,14 @@
 import { describe, expect, it } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
+import { ClockWatch } from "../../../../src/cluster/peers/clock-watch.ts";
+import { GuardedClock } from "../../../../src/cluster/peers/guarded-clock.ts";
+import { Peers } from "../../../../src/cluster/peers/peers.ts";
+import { Readiness } from "../../../../src/cluster/peers/readiness.ts";
+import { buildPlacement } from "../../../../src/cluster/placement/placement.ts";
+import { buildTopology } from "../../../../src/cluster/placement/topology.ts";
 import type { DnodeSession } from "../../../../src/link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../../../src/link/link.ts";
-import { ClockWatch } from "../../../../src/ring/peers/clock-watch.ts";
-import { GuardedClock } from "../../../../src/ring/peers/guarded-clock.ts";
-import { Peers } from "../../../../src/ring/peers/peers.ts";
-import { buildPlacement } from "../../../../src/ring/placement/placement.ts";
-import { buildTopology } from "../../../../src/ring/placement/topology.ts";
-import { Readiness } from "../../../../src/ring/sessions/readiness.ts";
 import { codec } from "../../codec/codec-under-test.ts";
 import { FakeCluster } from "../fake-cluster.ts";
 

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { parseSync } from "rolldown/utils";
 import { expect, it } from "vitest";
-import { CLUSTER_READERS } from "../../../../src/ring/placement/cluster-readers.ts";
+import { CLUSTER_READERS } from "../../../../src/cluster/placement/cluster-readers.ts";
 import { OBJECT_ADVICE } from "../../../../src/runtime/workers/advice.ts";
 import { OBJECT_READERS } from "../../../../src/runtime/workers/object-options.ts";
 import { isSyntax, type Syntax } from "../../../architecture/source.ts";
@@ -14,7 +14,7 @@ const EXEMPT = [
   // Help texts, and checks that only the command line and createNode() run
   "base/settings/",
   // Flags of `ringlet recover`
-  "ring/membership/recovery/",
+  "cluster/membership/recovery/",
 ];
 
 /** The flags that a file may name without asking the runtime. */
@@ -24,9 +24,9 @@ const ALLOWED: Readonly<Record<string, string>> = {
   // An object is always in a ring, so it is never asked for the mode.
   "node-lifecycle/start/new-cluster.ts":
     "--counters --members --read-consistency --strict --write-consistency",
-  "ring/membership/founding.ts":
+  "cluster/membership/founding.ts":
     "--cluster-name --datacenter --hash --hash-tag --members --peers --replicas",
-  "ring/placement/peer-list.ts":
+  "cluster/placement/peer-list.ts":
     "--distribution --dyn-seeds --join --members --peers --rack --slices --tokens",
   "health/clauses.ts": "--maxmemory",
   "ring/old-directories/decision.ts": "--accept-data-loss",
@@ -45,12 +45,12 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "group/membership/operator.ts": "--group-readers",
   "node-lifecycle/start/meet-cluster.ts": "--dyn-listen --hash",
   "ring/growth/growth-report.ts": "--maxmemory --memory-ceiling",
-  "ring/membership/agreed-members.ts": "--join",
-  "ring/membership/hash-switch.ts": "--hash --hash-tag",
-  "ring/membership/joiner.ts": "--dyn-listen",
-  "ring/membership/member-requests.ts": "--hash --join --requirepass --ticket-keys",
-  "ring/membership/waits.ts": "--join",
-  "ring/peers/peer-admission.ts": "-- --hash --strict --strict-shards",
+  "cluster/membership/agreed-members.ts": "--join",
+  "cluster/membership/hash-switch.ts": "--hash --hash-tag",
+  "cluster/membership/joiner.ts": "--dyn-listen",
+  "cluster/membership/member-requests.ts": "--hash --join --requirepass --ticket-keys",
+  "cluster/membership/waits.ts": "--join",
+  "cluster/peers/peer-admission.ts": "-- --hash --strict --strict-shards",
   "runtime/web/client.ts": "--web-listen",
   "runtime/web/node-url.ts": "--web-listen",
 };

@@ -1,11 +1,11 @@
 // The packet channel on the ring's links, while the connection between two members is congested.
 import { expect, it } from "vitest";
 import type { Runtime } from "../../../../src/base/runtime.ts";
+import { RingGroupLinks } from "../../../../src/cluster/peers/group-links.ts";
+import type { RingLinks } from "../../../../src/cluster/peers/ring-links.ts";
 import type { LinkCrypto } from "../../../../src/link/crypto.ts";
 import type { LinkSession } from "../../../../src/link/link.ts";
 import { LinkRequests } from "../../../../src/link/requests.ts";
-import { RingGroupLinks } from "../../../../src/ring/peers/group-links.ts";
-import type { RingLinks } from "../../../../src/ring/peers/ring-links.ts";
 import { PacketChannel } from "../../../../src/server/shards/packet-channel.ts";
 
 const MIB = 1024 * 1024;

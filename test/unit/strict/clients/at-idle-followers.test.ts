@@ -1,6 +1,6 @@
 // Tests what clients see at a follower that has worked in batches, with whole nodes in virtual time.
 import { expect, it } from "vitest";
-import { groupOf, strictRing } from "../../ring/membership/strict-ring.ts";
+import { groupOf, strictRing } from "../../cluster/membership/strict-ring.ts";
 import { THREE } from "../../ring/simulated-ring.ts";
 
 const HEARTBEAT_MS = 200;

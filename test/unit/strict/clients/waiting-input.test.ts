@@ -1,6 +1,6 @@
 // Tests that the account of all clients covers commands that wait for the Raft log.
 import { expect, it } from "vitest";
-import { groupOf, strictRing } from "../../ring/membership/strict-ring.ts";
+import { groupOf, strictRing } from "../../cluster/membership/strict-ring.ts";
 import { THREE } from "../../ring/simulated-ring.ts";
 
 it("a large write counts as input until it has been applied", async () => {

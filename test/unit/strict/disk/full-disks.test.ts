@@ -4,7 +4,7 @@ import { RingletError } from "../../../../src/base/errors.ts";
 import { healthOfStandalone } from "../../../../src/doors/node-health.ts";
 import { diskWarning } from "../../../../src/server/disk-use.ts";
 import { places, type SimNode } from "../../../../src/sim/cluster.ts";
-import { groupOf, SLOW_RAFT, strictRing } from "../../ring/membership/strict-ring.ts";
+import { groupOf, SLOW_RAFT, strictRing } from "../../cluster/membership/strict-ring.ts";
 import { type Connection, SimulatedRing, THREE } from "../../ring/simulated-ring.ts";
 
 const KIB = 1024;

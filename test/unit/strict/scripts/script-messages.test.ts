@@ -1,6 +1,6 @@
 // Tests which messages of scripts reach the subscribers of a strict member. Time is virtual.
 import { expect, it, vi } from "vitest";
-import { groupOf, strictRing } from "../../ring/membership/strict-ring.ts";
+import { groupOf, strictRing } from "../../cluster/membership/strict-ring.ts";
 import { THREE } from "../../ring/simulated-ring.ts";
 
 it("a member that applies a script during an election delivers its message", async () => {

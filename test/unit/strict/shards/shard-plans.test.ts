@@ -1,7 +1,7 @@
 /** Tests the shards of a new cluster, and their members after a membership change. */
 import { expect, it } from "vitest";
-import type { TopologyDocument } from "../../../../src/ring/membership/document.ts";
-import { type MemberPlan, planned } from "../../../../src/ring/membership/plans.ts";
+import type { TopologyDocument } from "../../../../src/cluster/membership/document.ts";
+import { type MemberPlan, planned } from "../../../../src/cluster/membership/plans.ts";
 import { firstShards } from "../../../../src/strict/shards/layout.ts";
 import { withShardMembers } from "../../../../src/strict/shards/shard-plans.ts";
 

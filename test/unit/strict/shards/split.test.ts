@@ -3,10 +3,10 @@
 import { describe, expect, it } from "vitest";
 import { keySlot } from "../../../../src/base/key-slot.ts";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
+import type { StoredShard } from "../../../../src/cluster/membership/document.ts";
 import { NO_LINKS } from "../../../../src/group/links/standalone-links.ts";
 import { decodeWrite } from "../../../../src/link/frame.ts";
 import { TableGroups } from "../../../../src/native-snapshot/table-groups.ts";
-import type { StoredShard } from "../../../../src/ring/membership/document.ts";
 import { nodeRuntime } from "../../../../src/runtime/node/node-runtime.ts";
 import type { SearchEngine } from "../../../../src/search/engine.ts";
 import { isGap, readChange } from "../../../../src/store/changes/change.ts";

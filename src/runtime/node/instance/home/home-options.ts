@@ -1,7 +1,7 @@
 /** Validates the options of an instance whose data has its home in a bucket. */
 import type { HostPort } from "../../../../base/host-port.ts";
 import { SettingError } from "../../../../base/settings/setting-error.ts";
-import { MIN_SECRET_LENGTH } from "../../../../ring/placement/topology.ts";
+import { MIN_SECRET_LENGTH } from "../../../../cluster/placement/topology.ts";
 import { readClusterFiles } from "../../cluster/complete-cluster.ts";
 import { refuseNoSecret } from "../../cluster/require-secret.ts";
 import { secretCommand } from "../../local-shell.ts";

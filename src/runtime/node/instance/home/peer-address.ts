@@ -1,7 +1,7 @@
 /** Chooses the address at which the standbys of a home reach its owner. */
 import { RingletError } from "../../../../base/errors.ts";
 import { type HostPort, isAnywhere, isLoopback, LOCAL_HOST } from "../../../../base/host-port.ts";
-import { DEFAULT_PEER_PORT } from "../../../../ring/placement/cluster-options.ts";
+import { DEFAULT_PEER_PORT } from "../../../../cluster/placement/cluster-options.ts";
 import { localHostTowards } from "../../net/own-address.ts";
 import type { HomeInstanceOptions } from "./home-options.ts";
 
