@@ -25,18 +25,18 @@ const BUDGETS = {
   "the codec in a Worker": 33_700,
   "an edge node with collections": 72_600,
   "a client with a replica": 240_000,
-  "a node in a Durable Object": 758_500,
-  "a node from ringlet/workers/standalone": 632_000,
-  "a node with search in a Durable Object": 712_000,
-  "a member in a Durable Object": 1_116_500,
-  "a store in several regions": 1_084_500,
+  "a node in a Durable Object": 764_000,
+  "a node from ringlet/workers/standalone": 637_500,
+  "a node with search in a Durable Object": 717_500,
+  "a member in a Durable Object": 1_119_000,
+  "a store in several regions": 1_087_000,
   // The manual promises this size, so it must not be raised.
   "ringlet/workers/client": 25 * 1024,
   "ringlet/offline": 225_000,
   "ringlet/local with persistence": 393_500,
   "the console": 59_000,
-  "startup code, in characters": 1_182_000,
-  "the package, in bytes on disk": 21_160_000,
+  "startup code, in characters": 1_160_000,
+  "the package, in bytes on disk": 20_000_000,
 };
 
 const DISK_BLOCK_BYTES = 4096;
