@@ -11,8 +11,8 @@ const EXAMPLES = fileURLToPath(new URL("../../../examples/", import.meta.url));
 /** Runs an example and returns its output lines. It must exit by itself and print no errors. */
 async function runExample(name: string, ...args: readonly string[]): Promise<string[]> {
   const { stdout, stderr } = await run(process.execPath, [`${EXAMPLES}${name}.mjs`, ...args]);
-  // This example stops members on purpose.
-  const down = /^Ringlet: A node of the cluster is down\..*\n/gm;
+  // This example stops members on purpose. The others may dial them again before it exits.
+  const down = /^Ringlet: (A node of the cluster is down\.|nothing listens on 127\.0\.0\.1:).*\n/gm;
   expect(name === "cluster" ? stderr.replace(down, "") : stderr).toBe("");
   return stdout.trimEnd().split("\n");
 }
