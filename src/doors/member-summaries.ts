@@ -18,10 +18,9 @@ export interface NodeSummary {
   readonly residentBytes: number;
   readonly keys: number;
   readonly clients: number;
-  /** Absent if the member runs release 0.7.0 or earlier. */
-  readonly activity?: ClientActivity | undefined;
-  /** For RINGLET ACTIVITY. Absent like `activity`. */
-  readonly writers?: Writers | undefined;
+  readonly activity: ClientActivity;
+  /** For RINGLET ACTIVITY. */
+  readonly writers: Writers;
   /** The members of the strict databases' Raft group. Only the leader knows their lag. */
   readonly group?: readonly DescribedGroupMember[] | undefined;
 }
@@ -58,8 +57,8 @@ export function serveSummary(ring: Pick<RingPort, "onRequest">, source: SummaryS
 }
 
 /**
- * Resolves to the summaries of all members, by member index. Members that are down, slow, or run a
- * release without summaries are left out.
+ * Resolves to the summaries of all members, by member index. Members that do not respond in time
+ * are left out.
  */
 export async function askSummaries(
   ring: Pick<RingPort, "topology" | "request">,

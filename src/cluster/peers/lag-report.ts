@@ -19,11 +19,8 @@ export interface DatacenterLag {
 
 /** A member's own measurement, as it is sent to the other members. */
 export interface ReportedLag extends DatacenterLag {
-  /**
-   * The age of the oldest write that the member has stored for the other datacenter. Older releases
-   * omit it.
-   */
-  readonly storedSeconds?: number;
+  /** The age of the oldest write that the member has stored for the other datacenter. */
+  readonly storedSeconds: number;
 }
 
 /** From this lag on, a cluster is not reported as healthy. */
@@ -39,7 +36,7 @@ export function readLags(json: unknown): ReportedLag[] | undefined {
     (one) =>
       typeof one?.datacenter === "string" &&
       Number.isFinite(one.lagSeconds) &&
-      Number.isFinite(one.storedSeconds ?? 0) &&
+      Number.isFinite(one.storedSeconds) &&
       LAG_STATES.includes(one.state),
   );
 }

@@ -6,8 +6,8 @@
  * A request starts with a u8:
  *
  *   COMPARE    u64 digest, u8 1  response: all records, nothing if the digest is equal, or one
- *                                byte if the set is large. Earlier releases omit the u8, and get
- *                                all records.
+ *                                byte if the set is large. Without the u8, release 0.9.0
+ *                                responds with all records of a large set too.
  *   MERGE      records           response: empty
  *   BY_BUCKET  u32 first bucket, the u64 digests of that bucket and all later ones
  *                                response: u32 next bucket, the records of the buckets that differ
@@ -107,9 +107,8 @@ export class ReplicatedRecords {
     const rest = body.subarray(1);
     switch (body[0]) {
       case COMPARE: {
-        const fields = new FieldReader(rest);
-        if (fields.u64() === records.digest) return NOTHING;
-        return records.size > PAGE_RECORDS && !fields.isAtEnd ? IS_LARGE : records.encode();
+        if (new FieldReader(rest).u64() === records.digest) return NOTHING;
+        return records.size > PAGE_RECORDS ? IS_LARGE : records.encode();
       }
       case BY_BUCKET:
         return this.#differingBuckets(new FieldReader(rest));

@@ -33,7 +33,10 @@ export interface Versioned<T> {
 
 export interface StoredVote<T> extends Versioned<T> {
   readonly promised: number;
-  /** True if the member may have cast votes that it no longer remembers. 0.2.0 omits this field. */
+  /**
+   * True if the member may have cast votes that it no longer remembers. Missing in the records that
+   * release 0.2.0 has stored.
+   */
   readonly isFresh?: boolean;
 }
 
@@ -71,7 +74,7 @@ type Request<T> =
   /** `knows` is a digest of the run IDs that the proposer knows. */
   | (Proposal<T> & { readonly knows?: string });
 
-interface Response<T> extends StoredVote<T> {
+interface Response<T> extends Required<StoredVote<T>> {
   readonly agrees: boolean;
   readonly veto?: string | undefined;
   /** The run IDs that the voter knows. Omitted if the proposer knows the same ones. */
@@ -179,8 +182,7 @@ export class VotedRecord<T> {
         if (response !== undefined) {
           if (this.#isFresh) this.#promised = Math.max(this.#promised, response.promised);
           this.#adopt(response);
-          // Without a value, a member of 0.2.0 may have lost its votes.
-          this.#reports.set(member, { isFresh: response.isFresh ?? response.version === 0 });
+          this.#reports.set(member, { isFresh: response.isFresh });
         }
         this.#surveyed.delete(member);
         this.#evaluate();
@@ -345,7 +347,7 @@ export class VotedRecord<T> {
     return request.knows === digestOfRuns(runs) ? {} : { runs };
   }
 
-  get #stored(): StoredVote<T> {
+  get #stored(): Required<StoredVote<T>> {
     return { ...this.#held, promised: this.#promised, isFresh: this.#isFresh };
   }
 

@@ -31,8 +31,7 @@ type Surveyed = (document?: TopologyDocument, joiningBytes?: number) => GrowthRe
 
 interface MemberGrowth {
   readonly commands: Readonly<Record<string, number>>;
-  /** Release 0.3.0 does not count them. */
-  readonly refusedScripts?: Readonly<Record<string, number>>;
+  readonly refusedScripts: Readonly<Record<string, number>>;
   readonly countedMs: number;
   readonly isRefusing: boolean;
   readonly limitBytes: number;
@@ -87,7 +86,7 @@ export class GrowthSurvey {
     const answers = await Promise.all(members.map((member) => this.#askOne(member)));
     const known = answers.filter((answer) => answer !== undefined);
     const totals = totalsOf(known.map(({ commands }) => commands));
-    const refused = totalsOf(known.map(({ refusedScripts = {} }) => refusedScripts));
+    const refused = totalsOf(known.map(({ refusedScripts }) => refusedScripts));
     const limits = new Map(members.map(({ index }, i) => [index, answers[i]?.limitBytes]));
     const lowest = Math.min(...known.map(({ limitBytes }) => limitBytes));
     const strict = strictDatabasesIn(settings.get("strictDatabases")).size;

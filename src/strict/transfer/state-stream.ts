@@ -439,9 +439,8 @@ export class StateStream implements States {
     receiving.isComplete = true;
     const reader = new FieldReader(bytes);
     const snapshot = readSnapshot(reader);
-    // Earlier releases do not send their term.
-    const term = reader.isAtEnd ? snapshot.at.term : reader.integer();
-    const digest = reader.isAtEnd ? "" : reader.text();
+    const term = reader.integer();
+    const digest = reader.text();
     this.#finishCopy(receiving, completing(taker, digest), (matches) => {
       if (matches === false) this.#reject(receiving);
       else this.#accept(receiving, taker, snapshot, term);

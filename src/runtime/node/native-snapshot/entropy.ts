@@ -43,7 +43,7 @@ export function entropyOf(settings: Settings, given: Given): ReturnType<typeof e
 
 async function activityOf(served: ServedNode): Promise<Map<number, ClientActivity>> {
   const { ring } = served.node;
-  if (ring === undefined) return new Map([[0, summaryOf(served).activity!]]);
+  if (ring === undefined) return new Map([[0, summaryOf(served).activity]]);
   const summaries = await askSummaries(ring, served);
   const activity = new Map<number, ClientActivity>();
   for (const member of ring.topology.members) {
@@ -53,5 +53,5 @@ async function activityOf(served: ServedNode): Promise<Map<number, ClientActivit
   return activity;
 }
 
-/** A member that is slow, or runs release 0.7.0, may have active clients. NaN equals no earlier count. */
+/** A member that has not responded may have active clients. NaN equals no earlier count. */
 const UNKNOWN: ClientActivity = { inputBytes: Number.NaN, blocked: 0 };

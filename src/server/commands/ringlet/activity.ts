@@ -78,7 +78,7 @@ async function askOthers(ring: RingPort): Promise<ActivityReport> {
     others.map(async (member) => {
       try {
         const body = await ring.request(member, REQUEST_KIND.describe, NO_BODY, TIMEOUT_MS);
-        report[member.index] = JSON.parse(new TextDecoder().decode(body)).writers ?? null;
+        report[member.index] = JSON.parse(new TextDecoder().decode(body)).writers;
       } catch (error) {
         if (!(error instanceof RingletError)) throw error;
         report[member.index] = null;
