@@ -58,7 +58,7 @@ export function tolerancesOf(ring: QuorumSource, views: readonly SeenMember[]): 
     return isReachable(view) && !isInTransit(view) && !hasReported;
   });
   if (silent.length > 0) {
-    const limitedBy = `there is no health report from ${silent.map(operatorAddress).join(", ")} (${machines ? "starting" : "starting, an older release, or a Dynomite node"})`;
+    const limitedBy = `there is no health report from ${silent.map(operatorAddress).join(", ")} (${machines ? "starting" : "starting, or a Dynomite node"})`;
     return unknownTolerance(limitedBy);
   }
   const links = badLinksAmong(members);

@@ -121,8 +121,7 @@ export function effectText(report: GrowthReport): string {
     refusing > 0 &&
       refusing < members &&
       `Only ${refusing} of these members ${refusing === 1 ? "has" : "have"} require-hash-tags on: set it on all with CONFIG SET.`,
-    unanswered.length > 0 &&
-      `The count leaves out ${listed(unanswered)} (down, not responding, or an older release).`,
+    unanswered.length > 0 && `The count leaves out ${listed(unanswered)} (down or not responding).`,
   ];
   return sentences.filter(Boolean).join(" ");
 }

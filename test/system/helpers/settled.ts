@@ -12,7 +12,7 @@ export function unsettled(ring: RingDescription, running: number): string | unde
   const { members, format, tolerance } = ring;
   if (members.length !== running || tolerance === undefined) return undefined;
   const spare = tolerance.availability.members;
-  // Older releases and Dynomite nodes send no health reports.
+  // Dynomite nodes send no health reports.
   const isCurrent = format?.latest === LATEST_RING_FORMAT && format.blockers.length === 0;
   if (spare === null && !isCurrent) return undefined;
   const [verdict, explanation] = clusterHealth(ring);
