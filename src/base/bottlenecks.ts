@@ -5,13 +5,13 @@ export const BOTTLENECKS = ["disk", "memory", "processor", "network"] as const;
 
 export type Bottleneck = (typeof BOTTLENECKS)[number];
 
-/** All fields are omitted if there is nothing to report, and up to release 0.7.0. */
+/** All fields are omitted if there is nothing to report. */
 export interface WriteFindings {
   /** Set while writes of this node's clients take a second or more, or time out. */
   readonly slowWrites?: "slow" | "timing-out" | undefined;
   /** The slow resources of this node. They may delay the clients of other members, or nobody. */
   readonly bottlenecks?: readonly Bottleneck[] | undefined;
-  /** The script or pause that blocks all client writes here. Omitted up to release 0.8.0. */
+  /** The script or pause that blocks all client writes here. */
   readonly blockedBy?: WriteBlockers | undefined;
 }
 

@@ -49,7 +49,7 @@ export interface MemberCondition extends WriteFindings {
   readonly isRingFull?: boolean | undefined;
   /** True with `isRingFull` if the member has more tombstones than keys. */
   readonly isFullOfTombstones?: boolean | undefined;
-  /** Also true with `isRingFull`, so that release 0.5.0 does not count the member either. */
+  /** Also true with `isRingFull`, because a full member misses writes. */
   readonly isCatchingUp: boolean;
   /** True after a restart, until the member may vote on the topology and knows the ACL users. */
   readonly lacksVotes: boolean;

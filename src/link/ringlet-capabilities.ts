@@ -88,7 +88,7 @@ export const FORMAT: Capability<number> = {
 };
 
 /**
- * The built-in capabilities in the advertisement, where earlier releases look for them. They fill it
+ * The built-in capabilities in the advertisement, where release 0.9.0 looks for them. They fill it
  * completely, so none of them can take a further value. All other built-in capabilities are sent in
  * the hello.
  */

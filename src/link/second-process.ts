@@ -1,7 +1,7 @@
 /**
  * Recognizes a second process that runs as the same member, such as one with a copied data
  * directory. A hello has the sender's `address`, and `listensAnywhere` if its listener has a wildcard
- * address. Releases up to 0.5.0 send neither.
+ * address.
  */
 import { formatHostPort, type HostPort, isAnywhere, parseHostPort } from "../base/host-port.ts";
 import type { HelloFacts, LinkSession } from "./link.ts";

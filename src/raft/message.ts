@@ -61,7 +61,6 @@ export type MessageBody =
 /**
  * The value of `durable` in an append that only announces the commit index, and needs no
  * acknowledgement. Only groups with leases send it, because their followers do not use `durable`.
- * Followers of earlier releases acknowledge it like any other append.
  */
 export const COMMIT_NOTICE: LogIndex = 0;
 

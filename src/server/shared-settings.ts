@@ -7,7 +7,7 @@
  * A value comes from CONFIG SET, or from a member whose configuration differs from the record of its
  * last start. The set also has the history (configured-changes.ts) of each configured setting.
  *
- * ReplicatedRecords does the same job with other requests, which older members would misread.
+ * ReplicatedRecords does the same job with other requests, which release 0.9.0 would misread.
  */
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Logger } from "../base/logger.ts";

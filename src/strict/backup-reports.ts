@@ -2,7 +2,7 @@
  * Exchanges the reports of the members that have a bucket. From them, the members choose the one
  * that runs the backup, and every member describes the backup, even if it has no bucket itself.
  *
- * A packet is a BackupReport as JSON. It has its own channel, which older releases ignore.
+ * A packet is a BackupReport as JSON. It has its own channel.
  */
 import type { Runtime } from "../base/runtime.ts";
 import type { GroupLinks } from "../group/links/links.ts";

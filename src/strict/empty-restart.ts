@@ -1,7 +1,7 @@
 /**
  * Reports that the strict databases have restarted empty, because no member had their Raft log. The
  * member that starts the new log notifies the others, so that each of them logs the loss and shows it
- * in its status. The notice has a channel of its own, which older releases ignore.
+ * in its status. The notice has a channel of its own.
  */
 import type { MemberParts } from "./member-parts.ts";
 

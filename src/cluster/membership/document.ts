@@ -58,7 +58,8 @@ export interface TopologyChange {
   readonly givenUp?: readonly number[] | undefined;
   /**
    * The indexes of the leaving members that must report their writes as delivered, because they were
-   * up when the change started (last-writes.ts). Releases up to 0.5.0 omit it.
+   * up when the change started (last-writes.ts). Missing in a change that a release up to 0.5.0 has
+   * stored.
    */
   readonly awaited?: readonly number[] | undefined;
   /**

@@ -188,7 +188,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     const { change } = this.document;
     const goes = change?.goes.includes(this.#parts.ring.topology.self.index) === true;
     if (goes && change!.step === "settling") return this.#hasLetGo;
-    // A leader of an older release ignores Progress.awaitsWrites, but waits for leaving members.
+    // A leaving member is not ready until it has delivered its last writes.
     if (goes && this.lastWrites.wait !== undefined) return false;
     if (change?.movesVotesLate === true) {
       return holdsVotes(change) ? this.copies.isDone : this.followers.haveLetGo(this.document);

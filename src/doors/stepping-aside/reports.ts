@@ -1,7 +1,8 @@
 /**
  * Exchanges the reports on probes between members, as one-way requests of the kind `probes`. The body
  * is a Report in UTF-8 JSON, with `at` in the sender's wall clock, and with `asks` if the sender wants
- * reports in return. Release 0.8.0 ignores the request, so its members never confirm that they serve.
+ * reports in return. A member without a verdict ignores the request, and never confirms that it
+ * serves.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import { type Member, memberName } from "../../cluster/placement/member.ts";

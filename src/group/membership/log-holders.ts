@@ -78,7 +78,7 @@ export class LogHolders {
       if (lacksVoters) this.#lackedVotersAt = at;
       this.#reports.set(from, { end: last.term === START.term ? undefined : last, at });
     } else if (message.type === "vote" && message.isGranted) {
-      // In older releases, a member without a log sends no requests but answers them.
+      // A member that grants a vote has no leader, and no log newer than this member's log.
       this.#reports.set(from, { end: this.#reports.get(from)?.end, at });
     }
   }

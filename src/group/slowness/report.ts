@@ -1,7 +1,6 @@
 /**
- * The report that voters send each other to compare their delays. It has a channel of its own, which
- * older releases ignore. A report is a u8 of flags and three integers in microseconds. Further bytes
- * are ignored.
+ * The report that voters send each other to compare their delays. It has a channel of its own. A
+ * report is a u8 of flags and three integers in microseconds. Further bytes are ignored.
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 

@@ -9,8 +9,7 @@
  *
  * Narrow cursors stay below 2^46, so they survive the 14 digits of Lua's `tostring` and `cjson`.
  * Wide cursors use all 53 bits, and are always above 2^46. Rings of more than 40 members need them
- * to have enough marks. Members of older releases know only wide cursors and restart the scan at a
- * narrow one, so a scan that has received a wide cursor continues with wide cursors.
+ * to have enough marks. A scan that has received a wide cursor continues with wide cursors.
  */
 import { indexesIn, type Topology } from "../../cluster/placement/topology.ts";
 

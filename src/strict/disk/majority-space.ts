@@ -3,8 +3,8 @@
  * space, so that deletions can still commit and a snapshot can still replace the log. Refused writes
  * never enter the log. A minority without space is not protected, and withdraws from the group.
  *
- * Members exchange a Report as JSON on a channel of its own. Older releases ignore the channel, and
- * are assumed to have space.
+ * Members exchange a Report as JSON on a channel of its own. A member that has sent no report is
+ * assumed to have space.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";

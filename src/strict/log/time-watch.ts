@@ -28,7 +28,7 @@ interface Poll {
   readonly offsets: Map<string, number>;
 }
 
-/** How long a result is reported, in ms. A leader of an older release would never replace it. */
+/** How long a result is reported, in ms. Without a leader, no newer result replaces it. */
 const VALID_MS = 60_000;
 
 export class TimeWatch {

@@ -28,7 +28,7 @@ export class Scene {
   readonly steppedAside = new Set<SimNode>();
   readonly #writers = new Map<SimNode, { client: RawClient; command: string[] }>();
 
-  /** The members in `older` have no verdict, like those of release 0.8.0. */
+  /** The members in `older` have no verdict, so they send no reports. */
   static async start(
     mode: Mode,
     settings: Partial<SettingValues> = {},
