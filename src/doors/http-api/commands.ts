@@ -182,6 +182,12 @@ async function runTransaction(
     const reason = whyUnanswerable(command, "transaction");
     if (reason !== undefined) return answer({ type: "error", text: reason }, format);
   }
+  const checks = databaseChecks(commands);
+  if (checks.length !== 0) {
+    const replies = await Promise.all(checks.map((command) => reply(client, command)));
+    const refusal = replies.find(({ type }) => type === "error");
+    if (refusal !== undefined) return answer(refusal, format);
+  }
   const queued = [["MULTI"], ...commands.map(asOneCommand)].map((command) =>
     reply(client, command),
   );
@@ -190,6 +196,16 @@ async function runTransaction(
   const refused = (await Promise.all(queued)).find(({ type }) => type === "error");
   if (result.type !== "array") return answer(refused ?? result, format);
   return { status: 200, type: format.type, body: format.all(result.items) };
+}
+
+/**
+ * Returns the commands that try the databases of a transaction before it begins. EXEC would continue
+ * in the previous database after the SELECT of one that does not exist.
+ */
+function databaseChecks(commands: readonly JsonCommand[]): readonly JsonCommand[] {
+  const selects = commands.filter((command) => commandName(command) === "select");
+  const beginsInZero = selects.length !== 0 && selects[0] !== commands[0];
+  return beginsInZero ? [...selects, ["SELECT", "0"]] : selects;
 }
 
 function answerable(

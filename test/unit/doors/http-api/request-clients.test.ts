@@ -24,8 +24,14 @@ async function start(settings: Partial<SettingValues> = {}, tickets?: Tickets) {
   const admin = node.connect();
   if (settings.password) admin.run("AUTH", settings.password);
   /** Sends a pipeline on a keep-alive connection. Resolves to the status and the body. */
-  const send = async (commands: Command[], token?: string, headers = {}, port = 1) => {
-    const request = new Request("http://localhost/pipeline", {
+  const send = async (
+    commands: Command[],
+    token?: string,
+    headers = {},
+    port = 1,
+    path = "/pipeline",
+  ) => {
+    const request = new Request(`http://localhost${path}`, {
       method: "POST",
       headers: token === undefined ? headers : { authorization: `Bearer ${token}`, ...headers },
       body: JSON.stringify(commands),
@@ -209,5 +215,29 @@ describe("a pipeline", () => {
     ]);
     const results = JSON.parse(replies.slice(4)).map(({ result }) => result);
     expect(results).toEqual(["OK", 1, "OK", "QUEUED", "QUEUED", ["OK", 1]]);
+  });
+});
+
+describe("a transaction", () => {
+  const INCR = ["INCR", "n"];
+  const startTransactions = async () => {
+    const { admin, send } = await start();
+    const run = (...commands: Command[]) => send(commands, undefined, {}, 1, "/multi-exec");
+    return { admin, run };
+  };
+
+  it("is refused as a whole if it selects a database that does not exist", async () => {
+    const { admin, run } = await startTransactions();
+    const refusal = '400 {"error":"ERR DB index is out of range"}';
+    expect(await run(["SELECT", 999], INCR)).toBe(refusal);
+    expect(await run(INCR, ["SELECT", 1], INCR, ["SELECT", 999], INCR)).toBe(refusal);
+    expect(admin.raw("INFO", "keyspace")).not.toContain("keys=");
+  });
+
+  it("begins in database 0, and follows its SELECT commands", async () => {
+    const { admin, run } = await startTransactions();
+    await run(INCR, ["SELECT", 1], INCR, INCR);
+    expect(await run(["SELECT", 1], INCR)).toBe('200 [{"result":"OK"},{"result":3}]');
+    expect(admin.raw("GET", "n")).toBe("$1\r\n1\r\n");
   });
 });
