@@ -10,7 +10,7 @@ import {
   readdirSync,
   statSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { HOW_TO_CHANGE_MODE } from "../../../base/mode-advice.ts";
@@ -152,11 +152,12 @@ export function checkDataFolder(folder: string): void {
 export function unusable(folder: string, cause: unknown): unknown {
   if (!(cause instanceof Error && "syscall" in cause)) return cause;
   if (isOutOfDescriptors(cause)) return tooManyOpenFiles(folder, cause);
-  return new RingletError(
-    "DISK_FAILED",
-    `${folder} cannot be used for data: ${whyNot(folder, cause)}; set --data to a directory that this user can write to`,
-    { cause },
-  );
+  const { code, path = folder } = cause as NodeJS.ErrnoException;
+  const isOfEntry = code === "EACCES" && path.startsWith(join(folder, sep)) && existsSync(path);
+  const reason = isOfEntry
+    ? `${whyNot(path, cause)}; make this user the owner of the directory and of all files in it`
+    : `${whyNot(folder, cause)}; set --data to a directory that this user can write to`;
+  return new RingletError("DISK_FAILED", `${folder} cannot be used for data: ${reason}`, { cause });
 }
 
 /** Throws RingletError REDIS_IMPORT_UNFINISHED. Call it if the import cannot be repeated. */

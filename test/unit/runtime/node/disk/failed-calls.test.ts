@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { SILENT } from "../../../../../src/base/logger.ts";
 import { recordedBootId } from "../../../../../src/runtime/node/disk/boot-record.ts";
-import { openDataFolder } from "../../../../../src/runtime/node/disk/data-folder.ts";
+import { openDataFolder, unusable } from "../../../../../src/runtime/node/disk/data-folder.ts";
 import { DiskFolder } from "../../../../../src/runtime/node/disk/disk-folder.ts";
 import { openRecordsFile } from "../../../../../src/runtime/node/disk/records-file.ts";
 import { syncName } from "../../../../../src/runtime/node/files/sync-name.ts";
@@ -59,4 +59,14 @@ it("does not start without its records if it cannot tell whether their file exis
   const options = { log: SILENT, isBackedUp: true, acceptsLoss: false, closed: async () => {} };
   const opening = openRecordsFile(new DiskFolder(folder), { state: "none" }, options);
   await expect(opening).rejects.toThrow("EIO");
+});
+
+it("names a file that belongs to another user, and does not advise an empty directory", () => {
+  const denied = (path: string) => unusable(folder, Object.assign(systemError("EACCES"), { path }));
+  const file = join(folder, "ringlet.mdb");
+  // A file that cannot be created shows a problem of the directory.
+  expect(String(denied(file))).toContain(`to access ${folder}; set --data to a directory`);
+  fs.writeFileSync(file, "");
+  expect(String(denied(file))).toContain(`to access ${file}; make this user the owner of`);
+  expect(String(denied(folder))).toContain(`to access ${folder}; set --data to a directory`);
 });
