@@ -18,7 +18,11 @@ const GONE = /a key is gone before its true expiry/;
 const BROKEN = {
   "a member continues from the last entry": [
     BEHIND,
-    { file, from: "this.#hasOlderLeader && runtime.monotonic() < this.#recentUntil", to: "true" },
+    {
+      file,
+      from: "this.#parts.clock.applied(time);",
+      to: "this.#parts.clock.set(time); this.#parts.clock.applied(time);",
+    },
     { file, from: "if (!other) return;", to: "return;" },
   ],
   "a restarted cluster trusts its fastest clock": [
