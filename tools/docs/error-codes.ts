@@ -397,7 +397,7 @@ export const ERROR_CODES: Readonly<Record<string, readonly ErrorRow[]>> = {
     ],
     [
       "COLLECTION_BAD_OPTION COLLECTION_BAD_VERSION",
-      "An option is unknown or invalid, or `from` is not a version.",
+      "An option of a call is unknown or invalid, or `from` is not a version. The options of a definition give `BAD_SETTING`.",
     ],
     [
       "COLLECTION_GROUP",
