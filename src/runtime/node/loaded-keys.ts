@@ -2,6 +2,10 @@
 import { resolve } from "node:path";
 import type { ServedNode } from "../../doors/served-node.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { StrictMember } from "../../strict/member.ts";
+
+/** The timeout of each request for the leader's commit index, in ms. */
+const CATCH_UP_MS = 5000;
 
 /**
  * Returns the number of keys that a node holds after its start. Undefined with strict databases,
@@ -21,7 +25,26 @@ export function logLoadedKeys({ dispatcher }: ServedNode): void {
     log.info("The data directory is loaded.", { data: resolve(folder), keys });
   };
   if (strict === undefined) report();
-  else void strict.group.whenReady().then(() => strict.group.isReady && report());
+  else void whenApplied(strict.group).then((isApplied) => isApplied && report());
+}
+
+/**
+ * Resolves to true when the member has applied its stored log, which can be after it has become
+ * ready. Resolves to false if the member closes first.
+ */
+async function whenApplied(member: StrictMember): Promise<boolean> {
+  for (;;) {
+    await member.whenReady();
+    if (!member.isReady) return false;
+    // Only a spare, which has no log, is ready without a leader.
+    if (member.leader === undefined) return true;
+    try {
+      await member.catchUpQuietly(CATCH_UP_MS);
+      return true;
+    } catch {
+      // The leader has not answered in time, or the member is closing.
+    }
+  }
 }
 
 const keysIn = (store: EmbeddedStore): number =>

@@ -112,16 +112,16 @@ describe("an embedded node", () => {
   });
 
   it.for([{}, { strict: "all" }])("logs its directory and its keys with %o", async (mode) => {
-    const [data, lines] = [temporaryFolder(), [] as string[]];
+    const data = temporaryFolder();
     const options = { listen: false, data, diskReserve: "64kb", ...mode } as const;
-    {
-      await using node = await built.createNode(options);
-      await node.ready();
-      await node.execute(["MSET", "a", "1", "b", "2", "c", "3"]);
+    // A strict node becomes ready before or after it has applied its last entries.
+    for (let keys = 0; keys < 8; keys++) {
+      const lines: string[] = [];
+      await using node = await built.createNode({ ...options, log: loggerInto(lines) });
+      await expect
+        .poll(() => lines.map((line) => JSON.parse(line)))
+        .toContainEqual({ level: "info", msg: "The data directory is loaded.", data, keys });
+      await node.set(`key ${keys}`, "value");
     }
-    await using _node = await built.createNode({ ...options, log: loggerInto(lines) });
-    await expect
-      .poll(() => lines.map((line) => JSON.parse(line)))
-      .toContainEqual({ level: "info", msg: "The data directory is loaded.", data, keys: 3 });
   });
 });
