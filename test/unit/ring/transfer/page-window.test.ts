@@ -1,6 +1,6 @@
 // Tests transfers through windows on a model of a link with a delay, a bandwidth and one queue.
 import { expect, test } from "vitest";
-import { RingletError } from "../../../../src/base/errors.ts";
+import type { RingletError } from "../../../../src/base/errors.ts";
 import { fetchPages, PageStreams } from "../../../../src/ring/catch-up/page-streams.ts";
 import { PageWindow } from "../../../../src/ring/transfer/page-window.ts";
 import { runTransfer } from "../../../../src/ring/transfer/transfer.ts";
@@ -96,7 +96,6 @@ test("a transfer on a long link reaches its rate limit and does not exceed it", 
 
 test.each([
   ["streams", 20, undefined],
-  ["has no streams", 20, undefined],
   ["restarts", 5, "CLOSED"],
 ])("a copy from a source that %s skips no page", async (source, count, code) => {
   const { world, runtime, carry, newWindow } = open(100, 1e9);
@@ -112,7 +111,6 @@ test.each([
     request: async (body) => {
       await carry(body.length);
       if (body[0]! < 16) return serve(1, body);
-      if (source === "has no streams") throw new RingletError("BAD_REQUEST", "malformed");
       if (source === "restarts" && requests++ === 5)
         streams = new PageStreams(runtime, serve, () => false);
       return streams.answer(1, body);

@@ -1,6 +1,7 @@
 /** Nodes that serve only their own process, and the short forms of their options. */
 import { expect, test } from "vitest";
 import type { BytesSetting } from "../../../../src/base/settings/setting.ts";
+import { asOptions } from "../../../../src/base/settings/setting-options.ts";
 import { SETTINGS, settingNames } from "../../../../src/base/settings/setting-table.ts";
 import { createNode } from "../../../../src/runtime/node/exports.ts";
 import { readNodeOptions } from "../../../../src/runtime/node/node-options.ts";
@@ -28,7 +29,9 @@ test("every byte setting accepts a size with a unit", () => {
   expect(names).toContain("maxMemoryBytes");
   for (const name of names) {
     const kib = Math.floor((SETTINGS[name] as BytesSetting).max / 1024);
-    expect(readNodeOptions({ [name]: `${kib} KB` }).settings).toEqual({ [name]: kib * 1024 });
+    expect(readNodeOptions(asOptions({ [name]: `${kib} KB` })).settings).toEqual({
+      [name]: kib * 1024,
+    });
   }
 });
 

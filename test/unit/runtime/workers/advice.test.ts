@@ -48,9 +48,9 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "cluster/membership/agreed-members.ts": "--join",
   "cluster/membership/hash-switch.ts": "--hash --hash-tag",
   "cluster/membership/joiner.ts": "--dyn-listen",
-  "cluster/membership/member-requests.ts": "--hash --join --requirepass --ticket-keys",
+  "cluster/membership/member-requests.ts": "--hash --join",
   "cluster/membership/waits.ts": "--join",
-  "cluster/peers/peer-admission.ts": "-- --hash --strict --strict-shards",
+  "cluster/peers/peer-admission.ts": "-- --strict --strict-shards",
   "runtime/web/client.ts": "--web-listen",
   "runtime/web/node-url.ts": "--web-listen",
 };
