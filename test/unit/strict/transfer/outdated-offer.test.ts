@@ -5,6 +5,7 @@ import { writeSnapshot } from "../../../../src/group/links/packets.ts";
 import { StateStream } from "../../../../src/strict/transfer/state-stream.ts";
 
 const END_PART = 3;
+const NO_DIGEST = "";
 
 it("copies the state again, but only until the new leader's entries have replaced the offer", () => {
   const machine = { index: 0, restore: () => ({ begin() {}, takeChange: () => false }) };
@@ -17,7 +18,8 @@ it("copies the state again, but only until the new leader's entries have replace
     const writer = new FieldWriter().u8(END_PART);
     writeSnapshot(writer, snapshot);
     stream.received("source", { type: "listed", at, hashes: [new Uint8Array(0)] });
-    stream.received("source", { type: "part", at, part: 0, bytes: writer.integer(term).done() });
+    const bytes = writer.integer(term).text(NO_DIGEST).done();
+    stream.received("source", { type: "part", at, part: 0, bytes });
   }
 
   stream.offered("old", { type: "snapshot", from: "1.1@old", to: "2.1@self", term: 1, snapshot });
