@@ -119,10 +119,8 @@ export async function runAll(
   const replies: (RespValue | WrittenReply)[][] = [];
   let pending: Promise<RespValue | WrittenReply>[] = [];
   let isQueued = false;
-  for (const [index, command] of (hasTransaction
-    ? commands.map(asOneCommand)
-    : commands
-  ).entries()) {
+  const toSend = hasTransaction ? commands.map(asOneCommand) : commands;
+  for (const [index, command] of toSend.entries()) {
     if (hasTransaction) isQueued = QUEUES.get(commandName(command)) ?? isQueued;
     // The earlier replies stay in memory for as long as a command blocks.
     if (!isQueued && mayBlock(command) && pending.length + replies.length !== 0) {
@@ -138,7 +136,7 @@ export async function runAll(
     replies.push(await Promise.all(pending));
     pending = [];
     const last = replies.at(-1)!.at(-1)!;
-    if (isQueued || last.type !== "error" || commandName(command) !== "select") continue;
+    if (isQueued || last.type !== "error" || !isSelect(command)) continue;
     const text = `${AFTER_REFUSED_SELECT}: ${last.text}`;
     replies.push(commands.slice(index + 1).map(() => ({ type: "error", text })));
     break;
@@ -149,12 +147,15 @@ export async function runAll(
   return { status: 200, type: format.type, body: format.all(all) };
 }
 
+const isSelect = (command: JsonCommand): boolean => commandName(command) === "select";
+
 /**
- * Returns true if the following commands must wait for this command's reply. After a refused SELECT,
- * they would run in the wrong database. The types of scanned keys must be read before they change.
+ * Returns true if a pipeline must wait for this command's reply before it sends the next command.
+ * If a SELECT fails, the next commands would run in the wrong database. A SCAN that returns types
+ * must read them before the next commands change the keys.
  */
 const endsPart = (command: JsonCommand): boolean =>
-  commandName(command) === "select" || withoutTypeOption(command) !== undefined;
+  isSelect(command) || withoutTypeOption(command) !== undefined;
 
 /** The commands that begin (true) or end a transaction. */
 const QUEUES: ReadonlyMap<string, boolean> = new Map([
@@ -203,7 +204,7 @@ async function runTransaction(
  * in the previous database after the SELECT of one that does not exist.
  */
 function databaseChecks(commands: readonly JsonCommand[]): readonly JsonCommand[] {
-  const selects = commands.filter((command) => commandName(command) === "select");
+  const selects = commands.filter(isSelect);
   const beginsInZero = selects.length !== 0 && selects[0] !== commands[0];
   return beginsInZero ? [...selects, ["SELECT", "0"]] : selects;
 }
