@@ -38,8 +38,8 @@ export const unescaped = (bytes: string): string =>
   );
 
 /**
- * Returns the index of the quote that closes the single or double quote at `opening`, in bytes or in
- * text. A regular expression would overflow its stack on a long value.
+ * Returns the index of the quote that closes the single or double quote at `opening`. `line` may also
+ * be Unicode text. This is a loop, because a regular expression overflows the stack on a long value.
  */
 export function closingQuote(line: string, opening: number): number | undefined {
   const quote = line[opening];

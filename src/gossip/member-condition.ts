@@ -18,7 +18,7 @@ export interface MemberCondition extends WriteFindings {
   readonly backendRefusal?: string | undefined;
   /** True if the member runs no commands because of its clock. */
   readonly hasWrongClock?: boolean | undefined;
-  /** True if the member has just refused a connection at maxclients. */
+  /** True if the member has recently refused a connection because it had reached `maxclients`. */
   readonly isAtMaxClients?: boolean | undefined;
   /** The codes of the health rules that the status must report. Omitted up to release 0.9.0. */
   readonly findings?: readonly string[] | undefined;

@@ -231,7 +231,7 @@ export class FilePersistence implements Persistence {
     }
   }
 
-  /** The number of obsolete bytes from which on a compaction is worth its cost. */
+  /** A compaction starts only if the file has at least this many obsolete bytes. */
   get #minObsoleteBytes(): number {
     return Math.max(this.#index.bytes, this.#parts.rewriteMinBytes ?? REWRITE_MIN_BYTES);
   }
