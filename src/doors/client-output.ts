@@ -68,14 +68,12 @@ export class ClientOutput {
     return this.stream.bufferedBytes + (this.backlog?.bytes ?? 0);
   }
 
-  /** The bytes of replies and pushes that the client has not read. */
+  /**
+   * The bytes of replies and pushes that the client has not read. This class writes all output at
+   * once. A subclass that holds output back, such as the later parts of a reply, adds its size.
+   */
   get pendingBytes(): number {
     return this.writtenBytes;
-  }
-
-  /** Like pendingBytes, plus the replies that wait for other nodes. */
-  get unsentBytes(): number {
-    return this.pendingBytes;
   }
 
   /** The memory of the output, without the blocks that clients share. */
@@ -94,9 +92,9 @@ export class ClientOutput {
     return this.heldReplyBytes;
   }
 
-  /** True if the unsent output exceeds the limit of a single client. */
+  /** True if the unread output exceeds the limit of a single client. */
   get isFull(): boolean {
-    return this.unsentBytes > this.memory.limits.outputLimitBytes;
+    return this.pendingBytes > this.memory.limits.outputLimitBytes;
   }
 
   /** Returns true if a reply of this size must wait. The default is the reply that last had to. */

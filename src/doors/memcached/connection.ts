@@ -71,7 +71,7 @@ export class MemcachedConnection extends ClientConnection<BasicSession> implemen
   mustWait(bytes?: number): boolean {
     const { output, replies } = this;
     const limitBytes = this.#door.memory.limits.outputLimitBytes;
-    return output.mustWait(bytes) || output.unsentBytes + replies.length > limitBytes;
+    return output.mustWait(bytes) || output.pendingBytes + replies.length > limitBytes;
   }
 
   protected get isEnding(): boolean {

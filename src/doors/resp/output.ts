@@ -69,7 +69,8 @@ export class RespOutput<Client extends OutputClient> extends ClientOutput {
     return this.writtenBytes + (this.rest?.heldBytes ?? 0) + this.pushes.heldBytes;
   }
 
-  override get unsentBytes(): number {
+  /** Like pendingBytes, plus the output that waits for other nodes or is being gathered. */
+  get unsentBytes(): number {
     return this.writtenBytes + this.#withheldBytes;
   }
 
