@@ -1,9 +1,11 @@
 // Restores the expiry times of the fields of large hashes before the pause of a cut-over, while the
 // migration follows the source. After a cancelled cut-over, it defers them again.
 //
-// The target deletes such a field by its own clock, possibly just before a write that the source
-// applied in time. That matters only for a write that depends on the old field. These fields are
-// *doubted*, and the cut-over copies them again in its pause.
+// During a migration, the target stores each expiry time *shifted* into the far future (see
+// expiry-shift.ts). Once a field has its real time again, the target deletes it by its own clock,
+// possibly just before a write arrives that the source applied in time. That matters only for a write
+// that depends on the old field. Such fields are *doubted*, and the cut-over copies them again in its
+// pause.
 
 import { keyword } from "../../../backup/aof/rewrite.ts";
 import { UnknownOutcome } from "../../../backup/migration-errors.ts";
@@ -30,7 +32,7 @@ import { noteWrite } from "./written-keys.ts";
 
 /** The times of a hash with at most this many fields are restored in the pause. */
 const FEW_FIELDS = 5000;
-/** The stream of the source waits for at most about this long. */
+/** The time limit of one call of advance(), which holds up the replication stream, in ms. */
 const STEP_MS = 300;
 const SCAN_COUNT = 1000;
 const MOVES: ReadonlySet<string> = new Set(["rename", "renamenx", "copy", "move", "swapdb"]);
@@ -38,18 +40,25 @@ const MOVES: ReadonlySet<string> = new Set(["rename", "renamenx", "copy", "move"
 interface Hash extends NamedKey {
   /** The cursor of HSCAN. Undefined when all times have been converted. */
   cursor: string | undefined;
-  /** No field has a real time before this one. */
+  /** A lower bound of the real expiry times that fields have on the target. Infinity if none has one. */
   earliest: number;
-  /** True if a real time would look shifted. Such a time stays shifted until the pause. */
+  /**
+   * True if a field expires at SHIFT_MS (in the year 2248) or later. Its real time could be mistaken
+   * for a shifted time and be converted twice, so it is restored only in the pause.
+   */
   hasFarTimes: boolean;
-  /** The writes that depend on the old field, since the last review. */
+  /** The fields that were written since the last review(), if the write depends on the old field. */
   readonly recent: Map<string, FieldEffect>;
+  /** The fields that may differ from the source. repair() copies them again. */
   readonly doubted: Set<string>;
 }
 
 const idOf = (database: number, key: Uint8Array) => `${database} ${latin1(key)}`;
 
-/** Methods with a connection need it in database 0, and no command of the stream in flight. */
+/**
+ * Tracks the large hashes with expiring fields on the target. A connection that is passed to a method
+ * must have database 0 selected, and no command of the replication stream in flight.
+ */
 export class ExpiringHashes {
   /** True from startRestoring() to stopRestoring(). */
   isRestoring = false;
@@ -80,7 +89,7 @@ export class ExpiringHashes {
     return hash !== undefined && hash.cursor === undefined && !hash.hasFarTimes;
   }
 
-  /** `now` is the time of the target. */
+  /** Returns true if a field of a hash may have expired on the target, whose time is `now`. */
   mayHaveLostFields(database: number, key: Uint8Array, now: number): boolean {
     const hash = this.#find(database, key);
     return hash !== undefined && hash.earliest <= now + CLOCK_SLACK_MS;
@@ -117,7 +126,7 @@ export class ExpiringHashes {
     throw new UnknownOutcome("a large hash was moved after its expiry times had been restored");
   }
 
-  /** Converts times for a moment. Resolves to true if all have been converted. */
+  /** Converts expiry times for about STEP_MS. Resolves to true if all have been converted. */
   async advance(node: NodeConnection): Promise<boolean> {
     const end = performance.now() + STEP_MS;
     const hasTime = () => performance.now() < end;
@@ -164,7 +173,7 @@ export class ExpiringHashes {
       try {
         await copy(database, key, fields.map(fromLatin1));
       } catch (error) {
-        // The commands of an unfinished copy must not end the doubt.
+        // noteWrite() has seen the commands of the failed copy, and may have cleared these fields.
         for (const field of fields) doubted.add(field);
         throw error;
       }
@@ -184,7 +193,7 @@ export class ExpiringHashes {
     for (const hash of this.#hashes.values()) hash.cursor = "0";
   }
 
-  /** Returns true if a field may have this real time from now on. */
+  /** Records the real expiry time of a field. Returns false if it must stay shifted: see hasFarTimes. */
   #admits(hash: Hash, time: number): boolean {
     if (time < SHIFT_MS) hash.earliest = Math.min(hash.earliest, time);
     else hash.hasFarTimes = true;
