@@ -97,7 +97,11 @@ const isUnchanged = (before: Census, after: Census): boolean =>
 /** The file has fewer keys than the node counts, and the others may have expired. */
 const EXPIRED = Symbol();
 
-/** Resolves to the difference between the counts of a database, if there is one. */
+/**
+ * Resolves to the difference between the counts of a database, if there is one. The node counts
+ * expired keys until it deletes them, and the file omits them. So the file may have fewer keys, but
+ * only as many fewer as can have expired.
+ */
 async function compare(
   node: NodeConnection,
   database: number,
@@ -108,16 +112,24 @@ async function compare(
   const counts = databases.get(database) ?? { size: 0, stored: undefined };
   const file = tally.databases.get(database) ?? NONE;
   const keys = countOf(counts, options);
+  // The counts of INFO cover one member, so they apply only if it has all of the exported keys.
   const stored = counts.stored?.keys === keys ? counts.stored : undefined;
   const finding = (inFile: number, onNode: number, which = "") =>
     `the file has ${keysText(inFile)}${which} in database ${database}, but the node has ${onNode}`;
   const missing = keys - file.keys;
-  const expirable = stored ? stored.expires - file.expires + stored.withFields : missing;
-  if (missing < 0 || (missing > 0 && missing > expirable)) return finding(file.keys, keys);
-  if (stored && (file.expires > stored.expires || stored.expires - file.expires > missing))
-    return finding(file.expires, stored.expires, " with an expiry");
+  if (missing < 0) return finding(file.keys, keys);
+  if (stored !== undefined) {
+    const missingWithExpiry = stored.expires - file.expires;
+    // A hash without an expiry also disappears when its last field expires.
+    const mayHaveExpired = missingWithExpiry + stored.withFields;
+    if (missing > 0 && missing > mayHaveExpired) return finding(file.keys, keys);
+    const hasGainedExpiry = missingWithExpiry < 0;
+    const hasLostExpiry = missingWithExpiry > missing;
+    if (hasGainedExpiry || hasLostExpiry)
+      return finding(file.expires, stored.expires, " with an expiry");
+  }
   if (missing === 0) return undefined;
-  // The counts include expired keys until they are deleted, which a pause of writes postpones.
+  // KEYS omits expired keys, so it shows whether the missing keys have really expired.
   const canList = keys === counts.size && file.nameBytes <= MAX_LISTED_BYTES;
   const listed = canList ? await countListed(node, database) : 0;
   return listed > file.keys ? finding(file.keys, listed) : EXPIRED;

@@ -47,6 +47,25 @@ async function fileOf(...lines: string[]): Promise<string> {
   return path;
 }
 
+/** Returns the RDB encoding of a string of fewer than 64 bytes: its length, then its bytes. */
+const rdbString = (text: string) => String.fromCharCode(text.length) + text;
+/** Returns the start of an RDB entry for a string key: the value type 0, then the name. */
+const stringKey = (name: string) => `\0${rdbString(name)}`;
+const EXTRA_ENTRY = stringKey("x") + rdbString("y");
+/** The RDB encoding of the value "1": the marker of an 8-bit integer, then the integer. */
+const INTEGER_ONE = "\xc0\x01";
+/** Matches the opcode of an expiry and the lowest of its eight bytes, before the key "text". */
+const EXPIRY_OF_TEXT = /\xfc.(?=.{9}text)/s;
+/** The start of the auxiliary field (opcode 0xfa) that follows the last list of digests. */
+const KEY_COUNT_FIELD = `\xfa${rdbString("ringlet-key-count")}`;
+
+/** Edits an RDB file as Latin-1 text, and sets its checksum to 0, which is not checked. */
+function editFile(path: string, edit: (text: string) => string): void {
+  const checksum = "\0".repeat(8);
+  const text = readFileSync(path, "latin1").slice(0, -checksum.length);
+  writeFileSync(path, edit(text) + checksum, "latin1");
+}
+
 /** Writes keys of all types, and more than one list of digests has. Resolves to their number. */
 async function fill({ client }: Endpoint): Promise<number> {
   const pipeline = client.pipeline();
@@ -273,14 +292,12 @@ it("says why an import or an export is not verified", async () => {
 
 it.each([
   ["a changed value", "value-1", "value-2", '"text" (different)'],
-  ["a changed expiry", /\xfc.(?=.{9}text)/s, "\xfc\x07", '"text" (different)'],
-  ["a missing key", "\0\x05after\xc0\x01", "", '"after" (missing)'],
-  ["an extra key", "\0\x05after", "\0\x01x\x01y\0\x05after", '"x" (extra)'],
+  ["a changed expiry", EXPIRY_OF_TEXT, "\xfc\x07", '"text" (different)'],
+  ["a missing key", stringKey("after") + INTEGER_ONE, "", '"after" (missing)'],
+  ["an extra key", stringKey("after"), EXTRA_ENTRY + stringKey("after"), '"x" (extra)'],
 ])("an import of a file with %s imports the rest, and fails", async (_, from, to, named) => {
   const path = await fileOf(...FEW, `PEXPIREAT text ${LATER}`);
-  // A checksum of 0 is not checked.
-  const text = readFileSync(path, "latin1").slice(0, -8).replace(from, to);
-  writeFileSync(path, text + "\0".repeat(8), "latin1");
+  editFile(path, (text) => text.replace(from, to));
   const node = await startStandalone();
   await expect(importInto(node, path)).rejects.toThrow(
     `1 key differs: ${named}. The file does not match its own digests`,
@@ -293,10 +310,11 @@ it("an import names the missing keys of several lists and databases", async () =
   await node.client.mset(Array.from({ length: 4200 }, (_, n) => [`n${n}`, "v"]).flat());
   await runLines(node, "SELECT 3", "SET kept v", `SET ${long} v`);
   await exportFrom(node, path);
-  const text = readFileSync(path, "latin1").slice(0, -8);
-  const [first, name] = /\0.(n\d+).v/s.exec(text)!;
-  const rest = text.replace(first, "").replace(/\0(\x40\x78|\xc3.{4})l.*?.v/s, "");
-  writeFileSync(path, rest + "\0".repeat(8), "latin1");
+  // An entry has the value type 0, and the name and the value, each after its length.
+  const [firstEntry, name] = /\0.(n\d+).v/s.exec(readFileSync(path, "latin1"))!;
+  // The long name has a length of two bytes (0x4078 for 120), or is compressed with LZF (0xc3).
+  const longEntry = /\0(\x40\x78|\xc3.{4})l.*?.v/s;
+  editFile(path, (text) => text.replace(firstEntry, "").replace(longEntry, ""));
   await expect(importInto(await startStandalone(), path)).rejects.toThrow(
     `2 keys differ: "${name}" (missing), "${long.slice(0, 60)}…" in database 3 (missing)`,
   );
@@ -305,15 +323,14 @@ it("an import names the missing keys of several lists and databases", async () =
 it.each([
   [
     "a wrong number of keys",
-    /(?<=ringlet-key-count).{2}/s,
-    "\x015",
+    new RegExp(`${KEY_COUNT_FIELD}.{2}`, "s"),
+    KEY_COUNT_FIELD + rdbString("5"),
     "a key of unknown name (missing)",
   ],
-  ["a key after its last list", /(?=\xfa.ringlet-key-count)/s, "\0\x01x\x01y", '"x" (extra)'],
+  ["a key after its last list", KEY_COUNT_FIELD, EXTRA_ENTRY + KEY_COUNT_FIELD, '"x" (extra)'],
 ])("an import of a file with %s fails", async (_, from, to, named) => {
   const path = await fileOf(...FEW);
-  const text = readFileSync(path, "latin1").slice(0, -8).replace(from, to);
-  writeFileSync(path, text + "\0".repeat(8), "latin1");
+  editFile(path, (text) => text.replace(from, to));
   await expect(importInto(await startStandalone(), path)).rejects.toThrow(`differs: ${named}`);
 });
 
