@@ -30,11 +30,23 @@ const SCRIPT_POLL_MS = 2;
 /** The memory of a word in a list in V8, without its text. */
 const WORD_BYTES = 64;
 
+export interface SearchEngineParts extends SearchParts {
+  /**
+   * Returns what a command runs on in a ring. `local` returns the source of this table alone. If this
+   * is given, the ring defines the indexes, and the engine ignores changes of the store's catalog.
+   */
+  readonly ringSourceOf?: (call: Call, local: () => SearchSource) => SearchSource;
+}
+
+/** The client of a command that runs on a source of its own, such as a query over all shards. */
+export interface ClientWithSource extends IndexReader {
+  readonly searchSource: SearchSource;
+}
+
 export class SearchEngine implements SearchRunner {
   readonly isInDump = isInDump;
   readonly indexes: TableIndexes;
-  /** Returns what a command runs on. A ring replaces this function. */
-  sourceOf: (call: Call) => SearchSource;
+  readonly #ringSourceOf: SearchEngineParts["ringSourceOf"];
   readonly #store: EmbeddedStore;
   readonly #runtime: SearchRuntime;
   readonly #cursors: Cursors;
@@ -46,8 +58,13 @@ export class SearchEngine implements SearchRunner {
    * Attaches the engine to a store, and starts to build the indexes in the store's catalog.
    * `loadModule` returns search.wasm, and is called when the first vector field is defined.
    */
-  constructor(parts: SearchParts, loadModule: () => WebAssembly.Module, loadStemmers?: () => Stem) {
+  constructor(
+    parts: SearchEngineParts,
+    loadModule: () => WebAssembly.Module,
+    loadStemmers?: () => Stem,
+  ) {
     const { store, runtime } = parts;
+    this.#ringSourceOf = parts.ringSourceOf;
     this.#store = store;
     this.#runtime = runtime;
     this.#settings = parts.settings;
@@ -58,13 +75,21 @@ export class SearchEngine implements SearchRunner {
     );
     this.#cursors = new Cursors(runtime, this.indexes.queryMemory);
     for (const { index } of store.usedDatabases) this.#sourceAt(index);
-    catalogOf(store).onChange = (database) => {
-      this.#sourceAt(database).followCatalog();
-      this.chargeWords(catalogOf(store).words);
-    };
+    if (parts.ringSourceOf === undefined) {
+      catalogOf(store).onChange = (database) => {
+        this.#sourceAt(database).followCatalog();
+        this.chargeWords(catalogOf(store).words);
+      };
+    }
     this.chargeWords(catalogOf(store).words);
-    this.sourceOf = ({ database }) => this.#sourceAt(database.index);
     store.search = this;
+  }
+
+  /** Returns what a command runs on. */
+  sourceOf(call: Call): SearchSource {
+    const local = () => this.#sourceAt(call.database.index);
+    const ofClient = (call.client as Partial<ClientWithSource> | undefined)?.searchSource;
+    return ofClient ?? this.#ringSourceOf?.(call, local) ?? local();
   }
 
   #sourceAt(database: number): LocalSource {

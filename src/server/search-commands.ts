@@ -17,6 +17,7 @@ export function makeSearch(
   const { backend, ring, store, runtime, settings } = dispatcher;
   if (backend !== undefined) return;
   const parts = { store, runtime, settings, storedSizes };
-  const engine = new SearchEngine(parts, loadModule, loadStemmers);
-  ring?.search?.attach({ engine, operations: OPERATIONS, coveredKeys, commands: ring.commands });
+  const search = ring?.search;
+  const engine = new SearchEngine({ ...parts, ...search?.partsOfEngine }, loadModule, loadStemmers);
+  search?.attach({ engine, operations: OPERATIONS, coveredKeys, commands: ring!.commands });
 }

@@ -29,17 +29,22 @@ export interface DatabaseCatalog {
   readonly floor: bigint;
 }
 
+interface CatalogListener {
+  /** Called after the indexes or aliases may have changed. */
+  indexesChanged(): void;
+  /** Called after the words may have changed. */
+  wordsChanged(): void;
+}
+
 const DISK_KEY = Uint8Array.of(AREA.indexes);
 
 export class RingCatalog {
   readonly replicated: ReplicatedRecords;
   readonly words: RingWords;
-  /** Called after the words may have changed. */
-  onWords: () => void = () => {};
   /** True while the records are being loaded from disk. */
   isRestoring = false;
   readonly #parts: MemberParts;
-  readonly #changed: () => void;
+  readonly #listener: CatalogListener;
   readonly #databases = new Map<number, DatabaseCatalog>();
   /** The parsed definitions, so that a change parses only the records that are new. */
   #definitions = new WeakMap<NamedRecord, IndexDefinition>();
@@ -47,11 +52,11 @@ export class RingCatalog {
   readonly #named = new Map<string, NamedRecord>();
   #isStale = false;
 
-  constructor(parts: MemberParts, changed: () => void) {
+  constructor(parts: MemberParts, listener: CatalogListener) {
     const { ring, settings } = parts;
     const kind = REQUEST_KIND.searchCatalog;
     this.#parts = parts;
-    this.#changed = changed;
+    this.#listener = listener;
     this.replicated = new ReplicatedRecords(
       {
         ...parts,
@@ -87,7 +92,7 @@ export class RingCatalog {
       return this.words.save(persistence, [{ kind: "put", key: DISK_KEY, value }]);
     });
     this.isRestoring = false;
-    this.onWords();
+    this.#listener.wordsChanged();
   }
 
   tick(): void {
@@ -139,12 +144,12 @@ export class RingCatalog {
 
   #follow(): void {
     if (this.#isStale) this.#read();
-    this.onWords();
+    this.#listener.wordsChanged();
   }
 
   #followFloors(): void {
     if (this.words.followFloors()) {
-      this.onWords();
+      this.#listener.wordsChanged();
       void this.replicated.save();
     }
     const databases = [...this.#databases];
@@ -160,7 +165,7 @@ export class RingCatalog {
     for (const { indexes, aliases } of this.#databases.values()) {
       for (const [alias, name] of aliases) if (!indexes.has(name)) aliases.delete(alias);
     }
-    this.#changed();
+    this.#listener.indexesChanged();
   }
 
   #add(record: NamedRecord): void {

@@ -3,6 +3,7 @@
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { ByteString } from "../definition.ts";
 
 export type SearchRuntime = Pick<
   Runtime,
@@ -15,6 +16,8 @@ export interface SearchParts {
   readonly settings: Settings;
   /** If this is given, restored indexes are built at their first use. */
   readonly storedSizes?: StoredSizes | undefined;
+  /** Returns a key's position in a ring, or its slot, by which queries select a share of the keys. */
+  readonly tokenOf?: ((key: ByteString) => number) | undefined;
 }
 
 /** The sizes of the indexes in bytes, which survive a restart. */

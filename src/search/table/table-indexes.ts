@@ -35,8 +35,8 @@ export class TableIndexes implements IndexedTable {
   readonly stemmers: Stemmers;
   readonly heap: IndexHeap;
   readonly queryMemory: QueryMemoryPool;
-  /** A ring or a shard replaces this function before it defines an index. */
-  tokenOf: (key: ByteString) => number = () => 0;
+  /** See SearchParts.tokenOf. */
+  readonly tokenOf: (key: ByteString) => number;
   readonly #indexer: Indexer;
   readonly #clock: Clock;
   /** The indexes by database and name. */
@@ -46,6 +46,7 @@ export class TableIndexes implements IndexedTable {
     this.stemmers = stemmers;
     this.store = parts.store;
     this.vectors = vectors;
+    this.tokenOf = parts.tokenOf ?? (() => 0);
     this.queryMemory = new QueryMemoryPool(parts.store.workBytes);
     this.#clock = parts.runtime;
     this.#indexer = new Indexer(parts);
@@ -78,7 +79,7 @@ export class TableIndexes implements IndexedTable {
     this.#indexer.follow([...this.#databases.values()].flatMap((named) => [...named.values()]));
   }
 
-  /** Builds all indexes again, because tokenOf() has changed or hidden keys have returned. */
+  /** Builds all indexes again, because the tokens of keys have changed or hidden keys have returned. */
   rebuild(): void {
     this.#indexer.collect();
     for (const live of this.#indexer.indexes) live.rebuild();

@@ -7,7 +7,7 @@ import { errorText } from "../../engine/error-text.ts";
 import { type LaterReply, laterBytes } from "../../engine/kernel-driver.ts";
 import { runCommand } from "../../engine/run-command.ts";
 import { SlicedReply } from "../../engine/sliced-reply.ts";
-import type { SearchEngine } from "../../search/engine.ts";
+import type { ClientWithSource } from "../../search/engine.ts";
 import { unknownIndex } from "../../search/errors.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
@@ -25,16 +25,11 @@ import { ShardSource } from "./shard-source.ts";
 export class ShardSearch {
   readonly #host: CommandHost;
   readonly #router: Router;
-  /** The sources of the running queries, by the object that the engine gets as their client. */
-  readonly #sources = new WeakMap<object, ShardSource>();
 
   /** Queries run in the engine of the node's own table, which has no strict data. */
   constructor(host: CommandHost, router: Router) {
     this.#host = host;
     this.#router = router;
-    const engine = host.store.search as SearchEngine;
-    const { sourceOf } = engine;
-    engine.sourceOf = (call) => this.#sources.get(call.client as object) ?? sourceOf(call);
   }
 
   run(
@@ -46,8 +41,7 @@ export class ShardSearch {
     const { store, slicer, runtime, log } = this.#host;
     const source = new ShardSource(this.#router, runtime, callerOf(session));
     if (row.write) return laterBytes(this.#change(session, row, args, source));
-    const client = { readableKeys: session.readableKeys };
-    this.#sources.set(client, source);
+    const client: ClientWithSource = { readableKeys: session.readableKeys, searchSource: source };
     const errorTextOf = (error: unknown) =>
       errorText(error, { command: row.fullName, log, tooLong: () => replyTooLong(reply) });
     return runCommand(store, row, args, reply, {

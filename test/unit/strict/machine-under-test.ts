@@ -1,4 +1,6 @@
 /** Runs the state machine of strict databases in isolation, for tests that write its entries. */
+import { keySlot } from "../../../src/base/key-slot.ts";
+import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import { commands } from "../../../src/commands/commands.ts";
@@ -43,7 +45,12 @@ export class Member {
     log: SILENT,
     addSearch: (store) =>
       new SearchEngine(
-        { store, runtime: nodeRuntime, settings: new Settings({}) },
+        {
+          store,
+          runtime: nodeRuntime,
+          settings: new Settings({}),
+          tokenOf: (key) => keySlot(fromLatin1(key)),
+        },
         loadSearchModule,
         loadStemmers,
       ),

@@ -32,17 +32,13 @@ export function followImports(served: ServedNode, strict: StrictKeyspace): void 
 
 export function openStrict(parts: Omit<OpeningParts, "lua" | "addSearch">) {
   const { runtime, settings } = parts.node;
+  // After a split, queries leave out the documents of other shards by their slots.
+  const tokenOf =
+    parts.shards === undefined ? undefined : (key: string) => keySlot(fromLatin1(key));
   return open({
     ...parts,
     lua: loadLua,
-    addSearch: (store) => {
-      const { indexes } = new SearchEngine(
-        { store, runtime, settings },
-        loadSearchModule,
-        loadStemmers,
-      );
-      // After a split, queries leave out the documents of other shards by their slots.
-      if (parts.shards !== undefined) indexes.tokenOf = (key) => keySlot(fromLatin1(key));
-    },
+    addSearch: (store) =>
+      new SearchEngine({ store, runtime, settings, tokenOf }, loadSearchModule, loadStemmers),
   });
 }

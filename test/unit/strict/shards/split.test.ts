@@ -8,7 +8,6 @@ import { NO_LINKS } from "../../../../src/group/links/standalone-links.ts";
 import { decodeWrite } from "../../../../src/link/frame.ts";
 import { TableGroups } from "../../../../src/native-snapshot/table-groups.ts";
 import { nodeRuntime } from "../../../../src/runtime/node/node-runtime.ts";
-import type { SearchEngine } from "../../../../src/search/engine.ts";
 import { isGap, readChange } from "../../../../src/store/changes/change.ts";
 import { ChangeStreams } from "../../../../src/store/changes/streams.ts";
 import { encodeBegin, encodeSplit, SECRET_BYTES } from "../../../../src/strict/log/entry.ts";
@@ -79,8 +78,6 @@ describe("until the keys that have moved are deleted", () => {
 
   it("search leaves them out", () => {
     const member = filled();
-    const { indexes } = member.machine.store!.search as SearchEngine;
-    indexes.tokenOf = (key) => keySlot(fromLatin1(key));
     member.run("FT.CREATE index SCHEMA name TAG");
     const query = "FT.SEARCH index @name:{same} LIMIT 0 0";
     expect(read(member, query)).toEqual([KEYS.length]);
