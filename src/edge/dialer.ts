@@ -29,8 +29,6 @@ export interface DialerParts {
 
 /** The reconnect backoff, in ms: the upper bound of the first delay, and of all delays. */
 const RECONNECT_MS = { reconnectMinMs: 250, reconnectMaxMs: 10_000 } as const;
-/** The backoff is reset after a stream has been online for this many ms. */
-const STABLE_AFTER_MS = 5000;
 /** The delay before an address is tried that has not failed yet, in ms. */
 const NEXT_ADDRESS_MS = 20;
 /** Pushes count as overdue after this many ms of the wall clock without a sign of the member. */
@@ -94,10 +92,8 @@ export class Dialer {
     const backoff = new Backoff(RECONNECT_MS);
     let failures = 0;
     return ({ onlineSince }) => {
-      if (onlineSince !== undefined && runtime.monotonic() - onlineSince > STABLE_AFTER_MS) {
-        backoff.reset();
-        failures = 0;
-      }
+      const onlineMs = onlineSince === undefined ? 0 : runtime.monotonic() - onlineSince;
+      if (backoff.resetIfStable(onlineMs)) failures = 0;
       return ++failures % this.addressCount === 0 ? backoff.next(runtime) : NEXT_ADDRESS_MS;
     };
   }

@@ -4,6 +4,9 @@ import type { LinkLimits } from "./limits.ts";
 
 export type Waits = Pick<LinkLimits, "reconnectMinMs" | "reconnectMaxMs">;
 
+/** A connection that was online for longer than this has proven stable, in ms. */
+const STABLE_AFTER_MS = 5000;
+
 export class Backoff {
   readonly #waits: Waits;
   #failures = 0;
@@ -26,5 +29,12 @@ export class Backoff {
   /** Restarts from the shortest delay. Call this after a connection has proven stable. */
   reset(): void {
     this.#failures = 0;
+  }
+
+  /** Calls reset() and returns true if a connection that was online for `onlineMs` was stable. */
+  resetIfStable(onlineMs: number): boolean {
+    const wasStable = onlineMs > STABLE_AFTER_MS;
+    if (wasStable) this.reset();
+    return wasStable;
   }
 }

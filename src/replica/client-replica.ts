@@ -41,7 +41,6 @@ const IDLE_MS = 10_000;
 const UNUSED_MS = 60_000;
 /** The delays before another feed is requested, in ms. They start again after a stable feed. */
 const RETRY_MS = { reconnectMinMs: 100, reconnectMaxMs: 5000 } as const;
-const STABLE_MS = 5000;
 const LASTING_RETRY_MS = 60_000;
 /** After `ready` has waited for this many ms, it rejects with the next temporary failure. */
 const READY_MS = 10_000;
@@ -311,7 +310,7 @@ export class ClientReplica implements Replica, ReplicaHook {
   #ended(cause: RingletError): void {
     const { runtime } = this.#client;
     const now = runtime.monotonic();
-    if (now - this.#loadedAt > STABLE_MS) this.#backoff.reset();
+    this.#backoff.resetIfStable(now - this.#loadedAt);
     const refusal = refusalOf(cause, this.#settings);
     const delayMs = refusal && isLasting(refusal) ? LASTING_RETRY_MS : this.#backoff.next(runtime);
     this.#notBefore = now + delayMs;
