@@ -284,14 +284,27 @@ export class Founding implements PendingFounding {
   async #watch(ring: Ring): Promise<"found" | "join" | undefined> {
     const { runtime, log } = this.#parts;
     const survey = surveyOf(this.#parts, othersIn(this.#topology));
+    // This node serves as soon as a member links with it, which may stop before the survey reaches
+    // it. So the hello of a link counts too, even after the link has closed.
+    const linked = new Map<number, Sighting>();
+    const noteLinks = () => {
+      for (const { member, session } of ring.peers) {
+        if (session) linked.set(member.index, { address: member.address, hello: session.peer });
+      }
+    };
+    noteLinks();
+    const stopNoting = ring.onMembers(noteLinks);
+    const judge = (sightings: readonly Sighting[]) =>
+      verdictFor(this.#mode, this.#topology, sightings, runtime.advice);
     let reportAt = runtime.monotonic() + FIRST_REPORT_MS;
     let lastConflict = "";
     try {
       while (!ring.isClosed) {
         const { sightings } = survey;
         if (this.#isOutdated(sightings)) return "join";
-        const verdict = verdictFor(this.#mode, this.#topology, sightings, runtime.advice);
+        const verdict = judge(sightings);
         if (verdict.kind === "found" || verdict.kind === "join") return verdict.kind;
+        if (judge([...sightings, ...linked.values()]).kind === "found") return "found";
         this.waitsFor = verdict.reason;
         const isNewConflict = verdict.kind === "conflict" && verdict.reason !== lastConflict;
         if (isNewConflict || runtime.monotonic() >= reportAt) {
@@ -303,6 +316,7 @@ export class Founding implements PendingFounding {
       }
       return undefined;
     } finally {
+      stopNoting();
       await survey.close();
     }
   }

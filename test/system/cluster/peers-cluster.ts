@@ -71,7 +71,7 @@ export async function settled(nodes: readonly Node[]): Promise<void> {
     const ring = node.served.node.ring!;
     const { members, change } = ring.keeper.document;
     const isUp = ring.peers.every(({ member }) => ring.isUp(member));
-    // A founder can serve a moment before it has seen that the cluster has formed.
+    // A founder can serve a moment before it has stored that the cluster has formed.
     return members.length === nodes.length && change === undefined && isUp && !ring.isFounding;
   };
   await until(
