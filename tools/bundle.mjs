@@ -61,7 +61,10 @@ const SHARED_WITH_REPLICA = { errors: "base/errors" };
  * Modules that the CLI loads at startup, and the library only on first use. Without a file of their
  * own they would be part of the CLI's entry point.
  */
-const SHARED_WITH_CLI = { "listener-extension": "runtime/node/net/listener-extension" };
+const SHARED_WITH_CLI = {
+  "info-fields": "base/info-fields",
+  "listener-extension": "runtime/node/net/listener-extension",
+};
 
 /** The module that prints --help. It is bundled separately, with the descriptions of the settings. */
 const HELP = "cli/arguments/help";

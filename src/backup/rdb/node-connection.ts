@@ -1,6 +1,7 @@
 // A client connection to a Ringlet node or a Redis server, used for imports and exports.
 
 import type { RingletError } from "../../base/errors.ts";
+import { infoFieldsOf } from "../../base/info-fields.ts";
 import type { NodeConnection as Connection } from "../../client/pipelined-client.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
@@ -184,8 +185,7 @@ export class NodeConnection {
 
   /** Returns the fields of a section of INFO, or no fields if INFO is disabled or forbidden. */
   async info(section: string): Promise<Map<string, string>> {
-    const lines = stringOf(await this.probe("INFO", section)).matchAll(/^(\w+):(.*)$/gm);
-    return new Map(Array.from(lines, ([, name, value]) => [name!, value!]));
+    return infoFieldsOf(stringOf(await this.probe("INFO", section)));
   }
 
   /** Returns the value of a setting, or "" if it is unknown or CONFIG is disabled or forbidden. */

@@ -4,6 +4,7 @@
 import { isIP } from "node:net";
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
+import { infoFieldsOf } from "../../base/info-fields.ts";
 import { decodeUtf8 } from "../../base/utf8.ts";
 import { plainReply, type Reply } from "../../client/plain-reply.ts";
 import { StreamClient } from "../../client/stream-client.ts";
@@ -15,7 +16,7 @@ import { SharedBuffers, TcpStream, timeoutError } from "../../runtime/node/net/t
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import { CannotAskError, CannotManageError, LoginRefusedError } from "../refusals.ts";
 import { addressOf, type NodeAccess } from "./node-access.ts";
-import { infoFieldsOf, releaseRefusal } from "./node-release.ts";
+import { releaseRefusal } from "./node-release.ts";
 import { readTlsFiles, type TlsFiles } from "./tls-files.ts";
 
 /** The timeout for connecting, and for the reply to the first command, in ms. */

@@ -4,6 +4,7 @@ import type { Progress } from "../../backup/progress.ts";
 import type { Client } from "../../backup/rdb/node-connection.ts";
 import { Outages } from "../../backup/rdb/outage.ts";
 import { RingletError } from "../../base/errors.ts";
+import { infoFieldsOf } from "../../base/info-fields.ts";
 import { isPermanent } from "../../client/stream-client.ts";
 import { shown, bytesOf as utf8Of } from "../../client/text/bytes.ts";
 import type { RequestArgument } from "../../codec/request-writer.ts";
@@ -113,8 +114,7 @@ export class Server {
 
   async readInfo(...section: string[]): Promise<Map<string, string>> {
     const reply = await this.ask("INFO", ...section);
-    const lines = (reply.type === "error" ? "" : stringOf(reply)).matchAll(/^(\w+):(.*)$/gm);
-    return new Map(Array.from(lines, ([, name, value]) => [name!, value!]));
+    return infoFieldsOf(reply.type === "error" ? "" : stringOf(reply));
   }
 
   /** Selects a database. Returns false if it does not exist, or the error for another refusal. */

@@ -3,6 +3,7 @@
 
 import { SourceError, shortClause } from "../../backup/migration-errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
+import { infoFieldsOf } from "../../base/info-fields.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { clearTimeout, setTimeout } from "../../runtime/node/real-time.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
@@ -101,8 +102,7 @@ export class SourceConnection implements StreamHandler {
 
   /** Returns the fields of INFO. */
   async info(...section: readonly string[]): Promise<Map<string, string>> {
-    const lines = (await this.ask("INFO", ...section)).matchAll(/^(\w+):(.*)$/gm);
-    return new Map(Array.from(lines, ([, name, value]) => [name!, value!]));
+    return infoFieldsOf(await this.ask("INFO", ...section));
   }
 
   /** Returns the number of a channel's subscribers, or undefined if PUBSUB is refused. */
