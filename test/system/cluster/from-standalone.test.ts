@@ -13,7 +13,7 @@ const DEFAULT = { strict: undefined, databases: 32, ...ELECTION };
 const TEXT = { as: "text" } as const;
 const LIBRARY = "#!lua name=lib\nredis.register_function('hello', function() return 'hi' end)";
 const CELL = defineCell({ name: "leader", type: "name@1" });
-const LARGE = unfriendlyBytes(700_000);
+const LARGE = unfriendlyBytes(1, 700_000);
 
 async function fill(data: string, options = {}): Promise<void> {
   await using node = await createNode({ listen: false, data, databases: 32, ...options });

@@ -126,7 +126,7 @@ describe("a batch", () => {
         writer.parts(batch.takeKeys(0).bytes, 9);
         batch.close();
       }
-      if (batch.bytes > 0) writer.parts(batch.takeKeys().bytes, 9);
+      if (batch.bytes > 0) writer.parts(batch.takeKeys(0).bytes, 9);
     });
     expect(keysIn(file)).toEqual(stored);
   });

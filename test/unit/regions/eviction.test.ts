@@ -155,7 +155,7 @@ it("a write deletes a key that was evicted before a restart", async () => {
   evictAll(near);
   await run(ring, near, "SET later 1");
   const heal = ring.separate(near, far);
-  near.crash();
+  near.crash("process");
   near.start();
   await ring.world.advance(10_000);
   await run(ring, near, ...WRITE);

@@ -51,7 +51,7 @@ it.for([
     };
     await check();
     await world.advance(1500);
-    for (const node of nodes) node.crash();
+    for (const node of nodes) node.crash("process");
     for (const node of nodes) node.start();
     await whole();
     await check();

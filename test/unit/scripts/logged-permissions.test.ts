@@ -9,7 +9,7 @@ import { ListedArguments } from "../../../src/store/arguments.ts";
 function requireMdump(...commands: string[]): void {
   const encoded = JSON.stringify(["shop", [{ commands, keys: [["*", "RW"]], channels: [] }]]);
   const args = new ListedArguments(["MDUMP", "k"].map(fromLatin1));
-  new ScriptPermissions().require(encoded, keyspaceRow(mdump, ""), args);
+  new ScriptPermissions().require(encoded, keyspaceRow(mdump, ""), args, 0);
 }
 
 it("applies the rules of a logged script literally, without implied denials", () => {

@@ -25,7 +25,7 @@ it.each([
 ])("a member that %s is refused until it is upgraded", async (_, capability, value) => {
   const ring = await SimulatedRing.start();
   const old = ring.nodes[2]!;
-  old.crash();
+  old.crash("process");
   const merge = agreeOn(capability, value);
   old.start();
   await ring.settle(2000);

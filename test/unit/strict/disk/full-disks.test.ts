@@ -50,7 +50,7 @@ async function fill(client: Connection): Promise<number> {
 }
 
 async function restartAll(ring: SimulatedRing): Promise<Connection> {
-  for (const node of ring.nodes) node.crash();
+  for (const node of ring.nodes) node.crash("process");
   for (const node of ring.nodes) node.start();
   await ring.until(() => ring.nodes.every((node) => node.served && groupOf(node).isReady));
   return ring.connect(ring.nodes[0]!);
