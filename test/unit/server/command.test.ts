@@ -34,6 +34,18 @@ describe("COMMAND", () => {
     }
   });
 
+  it.each(["INFO", "DOCS"])("%s follows the protocol of each request", (subcommand) => {
+    const client = new TestNode().connect();
+    const describeGet = (protocol: number) => {
+      client.raw("HELLO", protocol);
+      return client.raw("COMMAND", subcommand, "get");
+    };
+    const [resp2, resp3] = [describeGet(2), describeGet(3)];
+    expect(resp2).not.toContain("\r\n%");
+    expect(resp3).toContain("\r\n%");
+    expect([describeGet(2), describeGet(3)]).toEqual([resp2, resp3]);
+  });
+
   it("INFO has Redis's ten fields", () => {
     const client = new TestNode().connect();
     expect(client.run("COMMAND", "INFO", "GET", "nothing")).toEqual([

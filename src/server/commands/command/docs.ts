@@ -5,7 +5,10 @@ import { type Argument, parseSyntax } from "../../../commands/syntax.ts";
 import type { CommandRow } from "../../../engine/command-table.ts";
 import type { KeyRange } from "../../../store/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { cachedDescription } from "./cached-description.ts";
 import { COMMAND, offeredRow, offeredRows } from "./family.ts";
+
+const writeCachedDocs = cachedDescription(writeDocs);
 
 export const docs: SessionCommand = subcommand(
   COMMAND,
@@ -25,20 +28,15 @@ export const docs: SessionCommand = subcommand(
       const row = offeredRow(call, args.word(i));
       if (row !== undefined) rows.push(row);
     }
-    writeDocs(rows, reply);
+    reply.map(rows.length);
+    for (const row of rows) writeCachedDocs(row, reply);
   },
 );
 
-function writeDocs(rows: readonly CommandRow[], reply: RespWriter): void {
-  reply.map(rows.length);
-  for (const row of rows) {
-    reply.bulk(row.fullName);
-    writeOne(row, reply);
-  }
-}
-
-function writeOne({ facts, subcommands }: CommandRow, reply: RespWriter): void {
+/** Writes the name of a command, and its documentation. */
+function writeDocs({ fullName, facts, subcommands }: CommandRow, reply: RespWriter): void {
   const { syntax = "" } = facts;
+  reply.bulk(fullName);
   reply.map(4 + (syntax === "" ? 0 : 1) + (subcommands === undefined ? 0 : 1));
   reply.bulk("summary");
   reply.bulk(facts.summary);
@@ -54,7 +52,8 @@ function writeOne({ facts, subcommands }: CommandRow, reply: RespWriter): void {
   }
   if (subcommands === undefined) return;
   reply.bulk("subcommands");
-  writeDocs([...subcommands.values()], reply);
+  reply.map(subcommands.size);
+  for (const row of subcommands.values()) writeDocs(row, reply);
 }
 
 function writeArguments(all: readonly Argument[], keys: KeyRange, reply: RespWriter): void {

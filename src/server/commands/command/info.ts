@@ -6,10 +6,13 @@ import { categoriesOf } from "../../../engine/permissions/categories.ts";
 import { keyFlagsOf } from "../../../engine/permissions/key-flags.ts";
 import { toldFlags } from "../../../store/command.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+import { cachedDescription } from "./cached-description.ts";
 import { COMMAND, offeredRow, offeredRows } from "./family.ts";
 
 /** The commands whose replies have no defined order, which Redis reports as a tip. */
 const UNORDERED = /^(?:command|keys|h(?:getall|keys|vals)|s(?:diff|inter|members|union))$/;
+
+const writeCachedInfo = cachedDescription(writeInfo);
 
 export const info: SessionCommand = subcommand(
   COMMAND,
@@ -33,7 +36,7 @@ export const info: SessionCommand = subcommand(
     for (let i = 2; i < args.length; i++) {
       const row = offeredRow(call, args.word(i));
       if (row === undefined) reply.null();
-      else writeInfo(row, reply);
+      else writeCachedInfo(row, reply);
     }
   },
 );
@@ -42,7 +45,7 @@ export const info: SessionCommand = subcommand(
 export function writeAll(call: SessionCall): undefined {
   const rows = offeredRows(call);
   call.reply.array(rows.length);
-  for (const row of rows) writeInfo(row, call.reply);
+  for (const row of rows) writeCachedInfo(row, call.reply);
 }
 
 /**
