@@ -4,29 +4,34 @@
 import { HYPERLOGLOG } from "../../base/layouts/limits.ts";
 import { REGISTERS } from "./format.ts";
 
+const WORDS = REGISTERS / 4;
+
 /** Raises each of `registers` to its value in a dense sketch. */
 export function raiseFromDense(registers: Uint8Array, sketch: Uint8Array): void {
   const words = wordsOf(registers);
-  for (let word = 0, at = HYPERLOGLOG.headerBytes; word < words.length; word++, at += 3) {
-    words[word] = higherBytes(words[word]!, unpacked(sketch, at));
+  const data = viewOf(sketch);
+  for (let word = 0; word < WORDS; word++) {
+    words[word] = higherBytes(words[word]!, unpacked(data, word));
   }
 }
 
 /** Raises each register of a dense sketch to its value in `registers`. */
 export function raiseDense(sketch: Uint8Array, registers: Uint8Array): void {
   const words = wordsOf(registers);
-  for (let word = 0, at = HYPERLOGLOG.headerBytes; word < words.length; word++, at += 3) {
-    const four = higherBytes(words[word]!, unpacked(sketch, at));
-    sketch[at] = four | ((four >>> 2) & 0xc0);
-    sketch[at + 1] = ((four >>> 10) & 0x0f) | ((four >>> 12) & 0xf0);
-    sketch[at + 2] = ((four >>> 20) & 0x03) | (four >>> 22);
+  const data = viewOf(sketch);
+  for (let word = 0; word < WORDS; word++) {
+    const four = higherBytes(words[word]!, unpacked(data, word));
+    const pairs = (four & 0x003f003f) | ((four >>> 2) & 0x0fc00fc0);
+    data.setUint16(3 * word + 1, pairs | ((pairs >>> 4) & 0xf000), true);
+    data.setUint8(3 * word + 3, pairs >>> 20);
   }
 }
 
 /** Adds the number of registers with each value in a dense sketch to `counts`. */
 export function countDense(counts: number[], sketch: Uint8Array): void {
-  for (let at = HYPERLOGLOG.headerBytes; at < sketch.length; at += 3) {
-    const four = packed(sketch, at);
+  const data = viewOf(sketch);
+  for (let word = 0; word < WORDS; word++) {
+    const four = packed(data, word);
     counts[four & 0x3f]!++;
     counts[(four >>> 6) & 0x3f]!++;
     counts[(four >>> 12) & 0x3f]!++;
@@ -35,13 +40,16 @@ export function countDense(counts: number[], sketch: Uint8Array): void {
 }
 
 export const wordsOf = (registers: Uint8Array): Int32Array =>
-  new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
+  new Int32Array(registers.buffer, registers.byteOffset, WORDS);
 
-const packed = (sketch: Uint8Array, at: number): number =>
-  sketch[at]! | (sketch[at + 1]! << 8) | (sketch[at + 2]! << 16);
+/** The view begins one byte before the registers, so that one 32-bit load reads any three bytes. */
+const viewOf = (sketch: Uint8Array): DataView =>
+  new DataView(sketch.buffer, sketch.byteOffset + HYPERLOGLOG.headerBytes - 1);
 
-function unpacked(sketch: Uint8Array, at: number): number {
-  const four = packed(sketch, at);
+const packed = (data: DataView, word: number): number => data.getInt32(3 * word, true) >>> 8;
+
+function unpacked(data: DataView, word: number): number {
+  const four = packed(data, word);
   const pairs = (four & 0xfff) | ((four & 0xfff000) << 4);
   return (pairs & 0x003f003f) | ((pairs & 0x0fc00fc0) << 2);
 }

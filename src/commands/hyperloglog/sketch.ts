@@ -6,7 +6,7 @@ import { countDense, raiseDense, raiseFromDense, wordsOf } from "./dense-registe
 import { estimate } from "./estimate.ts";
 import { corrupted, REGISTERS } from "./format.ts";
 import { murmur64 } from "./murmur64.ts";
-import { readRun, setInRuns } from "./sparse-runs.ts";
+import { RunEditor, readRun } from "./sparse-runs.ts";
 
 const REGISTER_BITS = 6;
 const HIGHEST_REGISTER = 63;
@@ -43,6 +43,7 @@ export class Sketch {
   /** The bytes from the constructor, which are copied before the first change. */
   readonly #borrowed: Uint8Array;
   readonly #sparseBytes: number;
+  #editor: RunEditor | undefined;
 
   /**
    * `bytes` is the stored string, or undefined for a missing key. `sparseBytes` is the maximum
@@ -86,7 +87,8 @@ export class Sketch {
    */
   raise(index: number, value: number): boolean {
     if (this.isDense) return this.#raiseDense(index, value);
-    const changed = setInRuns(this.#bytes, index, value, this.#sparseBytes);
+    this.#editor ??= new RunEditor();
+    const changed = this.#editor.set(this.#bytes, index, value, this.#sparseBytes);
     if (changed === undefined) return false;
     if (changed !== "too long") {
       this.#bytes = changed;
@@ -116,7 +118,7 @@ export class Sketch {
   #raiseDense(index: number, value: number): boolean {
     if (this.#dense(index) >= value) return false;
     this.#makeWritable();
-    this.#setDense(index, value);
+    setDense(this.#bytes, index, value);
     return true;
   }
 
@@ -127,24 +129,16 @@ export class Sketch {
     return (two >>> (bit & 7)) & HIGHEST_REGISTER;
   }
 
-  #setDense(index: number, value: number): void {
-    const bit = index * REGISTER_BITS;
-    const at = HYPERLOGLOG.headerBytes + (bit >>> 3);
-    const shift = bit & 7;
-    const two = this.#bytes[at]! | ((this.#bytes[at + 1] ?? 0) << 8);
-    const set = (two & ~(HIGHEST_REGISTER << shift)) | (value << shift);
-    this.#bytes[at] = set;
-    if (at + 1 < this.#bytes.length) this.#bytes[at + 1] = set >>> 8;
-  }
-
   makeDense(): void {
     if (this.isDense) return;
-    const registers = this.registers();
     const dense = new Uint8Array(DENSE_BYTES);
     dense.set(this.#bytes.subarray(0, HYPERLOGLOG.headerBytes));
     dense[ENCODING_AT] = ENCODING.dense;
+    this.forEachRun((value, index, length) => {
+      if (value === 0) return;
+      for (let i = index; i < index + length; i++) setDense(dense, i, value);
+    });
     this.#bytes = dense;
-    this.raiseAll(registers);
   }
 
   /** Decodes all registers. Throws if the runs do not add up to the number of registers. */
@@ -216,6 +210,16 @@ export function countOf(registers: Uint8Array): number {
   const counts = noCounts();
   for (let index = 0; index < REGISTERS; index++) counts[registers[index]!]!++;
   return estimate(counts);
+}
+
+function setDense(sketch: Uint8Array, index: number, value: number): void {
+  const bit = index * REGISTER_BITS;
+  const at = HYPERLOGLOG.headerBytes + (bit >>> 3);
+  const shift = bit & 7;
+  const two = sketch[at]! | ((sketch[at + 1] ?? 0) << 8);
+  const set = (two & ~(HIGHEST_REGISTER << shift)) | (value << shift);
+  sketch[at] = set;
+  if (at + 1 < sketch.length) sketch[at + 1] = set >>> 8;
 }
 
 const trailingZeros = (bits: number): number => 32 - Math.clz32(~bits & (bits - 1));

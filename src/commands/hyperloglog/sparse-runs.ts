@@ -39,41 +39,72 @@ function addRun(bytes: number[], value: number, length: number): void {
   else bytes.push(HYPERLOGLOG.longZeros | ((length - 1) >>> 8), (length - 1) & 0xff);
 }
 
-/**
- * Returns a copy of the sketch with a register set to `value`. Returns undefined if the register is
- * already at least that high, and "too long" if the change requires the dense encoding.
- */
-export function setInRuns(
-  sketch: Uint8Array,
-  index: number,
-  value: number,
-  mostBytes: number,
-): Uint8Array | "too long" | undefined {
-  if (value > HYPERLOGLOG.highestValue) return "too long";
-  let at = HYPERLOGLOG.headerBytes;
-  let before = HYPERLOGLOG.headerBytes;
-  let first = 0;
-  while (at < sketch.length) {
-    const next = first + runLength(sketch, at);
-    if (index < next) break;
-    first = next;
-    before = at;
-    at += runBytes(sketch[at]!);
+/** Edits the runs of one sketch. A series of edits in ascending order reads each run only once. */
+export class RunEditor {
+  /** Holds the edited sketch, followed by free space. */
+  #buffer: ArrayBuffer | undefined;
+  /** The offset of the run at which the next search begins, and the index of its first register. */
+  #at: number = HYPERLOGLOG.headerBytes;
+  #first = 0;
+  /** The offsets of the runs before that run. */
+  readonly #passed: number[] = [];
+
+  /**
+   * Returns the sketch with a register set to `value`. Returns undefined if the register is already
+   * at least that high, and "too long" if the change requires the dense encoding. The first edit
+   * copies the sketch. Later calls must pass the previous result, which they overwrite.
+   */
+  set(
+    sketch: Uint8Array,
+    index: number,
+    value: number,
+    mostBytes: number,
+  ): Uint8Array | "too long" | undefined {
+    if (value > HYPERLOGLOG.highestValue) return "too long";
+    this.#seek(sketch, index);
+    const at = this.#at;
+    const run = readRun(sketch, at);
+    if (run.value >= value) return undefined;
+    const changed: number[] = [];
+    addRun(changed, run.value, index - this.#first);
+    addRun(changed, value, 1);
+    addRun(changed, run.value, this.#first + run.length - index - 1);
+    const more = changed.length - run.bytes;
+    if (more > 0 && sketch.length + more > mostBytes) return "too long";
+    // The previous run may be joined with the new runs.
+    if (this.#first !== 0) this.#stepBack(sketch);
+    const result = this.#writable(sketch, sketch.length + Math.max(0, more));
+    result.copyWithin(at + changed.length, at + run.bytes, sketch.length);
+    for (let i = 0; i < changed.length; i++) result[at + i] = changed[i]!;
+    return joined(result, this.#at, sketch.length + more);
   }
-  if (at >= sketch.length) throw corrupted();
-  const run = readRun(sketch, at);
-  if (run.value >= value) return undefined;
-  const changed: number[] = [];
-  addRun(changed, run.value, index - first);
-  addRun(changed, value, 1);
-  addRun(changed, run.value, first + run.length - index - 1);
-  const more = changed.length - run.bytes;
-  if (more > 0 && sketch.length + more > mostBytes) return "too long";
-  const result = new Uint8Array(sketch.length + Math.max(0, more));
-  result.set(sketch);
-  result.copyWithin(at + changed.length, at + run.bytes, sketch.length);
-  for (let i = 0; i < changed.length; i++) result[at + i] = changed[i]!;
-  return joined(result, before, sketch.length + more);
+
+  /** Moves to the run that has a register. */
+  #seek(sketch: Uint8Array, index: number): void {
+    while (index < this.#first) this.#stepBack(sketch);
+    while (this.#at < sketch.length) {
+      const next = this.#first + runLength(sketch, this.#at);
+      if (index < next) return;
+      this.#passed.push(this.#at);
+      this.#at += runBytes(sketch[this.#at]!);
+      this.#first = next;
+    }
+    throw corrupted();
+  }
+
+  #stepBack(sketch: Uint8Array): void {
+    this.#at = this.#passed.pop()!;
+    this.#first -= runLength(sketch, this.#at);
+  }
+
+  /** Returns `length` bytes of the editor's buffer, which begin with the sketch. */
+  #writable(sketch: Uint8Array, length: number): Uint8Array {
+    if (this.#buffer === undefined || length > this.#buffer.byteLength) {
+      this.#buffer = new ArrayBuffer(2 * length);
+      new Uint8Array(this.#buffer).set(sketch);
+    }
+    return new Uint8Array(this.#buffer, 0, length);
+  }
 }
 
 /** Joins adjacent runs with the same value, starting at offset `from`. The runs stop at `end`. */
@@ -93,5 +124,5 @@ function joined(sketch: Uint8Array, from: number, end: number): Uint8Array {
     sketch.copyWithin(at, at + 1, length);
     length--;
   }
-  return length === sketch.length ? sketch : sketch.slice(0, length);
+  return length === sketch.length ? sketch : sketch.subarray(0, length);
 }

@@ -87,6 +87,29 @@ test.each([
   },
 );
 
+test.each(["ascending", "random"])(
+  "a series of sparse edits in %s order equals single edits",
+  (order) => {
+    const random = new RandomSource(4);
+    for (let round = 0; round < 100; round++) {
+      // Few registers and values make many runs that can be joined.
+      const edits = listOf(60, () => [random.below(80), 1 + random.below(3)] as const);
+      const single = (bytes: Uint8Array | undefined, [index, value]: (typeof edits)[number]) => {
+        const sketch = new Sketch(bytes, 3000);
+        sketch.raise(index, value);
+        return sketch.bytes;
+      };
+      const stored = edits.splice(30).reduce(single, undefined)!;
+      const before = latin1(stored);
+      if (order === "ascending") edits.sort(([a], [b]) => a - b);
+      const sketch = new Sketch(stored, 3000);
+      for (const [index, value] of edits) sketch.raise(index, value);
+      expect(latin1(stored)).toBe(before);
+      expect(latin1(sketch.bytes)).toBe(latin1(edits.reduce(single, stored)));
+    }
+  },
+);
+
 test("stream IDs are exact around the limits of words and doubles", () => {
   const numbers = [0n, 31n, 32n, 53n, 63n].flatMap((bits) =>
     [-1n, 0n, 1n].map((offset) => 2n ** bits + offset),
