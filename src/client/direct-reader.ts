@@ -5,6 +5,7 @@
  */
 import { decodeText, isOk } from "../codec/resp-build.ts";
 import { LineReader } from "../codec/resp-direct.ts";
+import { TextPages } from "../codec/text-pages.ts";
 import type { AnyFormat } from "./reply-format.ts";
 
 /** The result of read() for a reply that the codec must parse. */
@@ -23,17 +24,30 @@ const BYTE_ORDER_MARK = 0xfeff;
 
 /** This limit is far below that of the codec, which therefore still enforces its own. */
 const MAX_DEPTH = 8;
+/** In a pipeline, fewer strings do not pay for a page, which may consist of later replies. */
+const MIN_PAGED_ITEMS = 8;
+/** The assumed size of an item, which limits the pages in a pipeline. */
+const ITEM_BYTES = 32;
 
 export class DirectReader extends LineReader {
-  readonly #decode: typeof decodeText;
+  /** Decodes the strings of the reply that is being read, if it has many. */
+  #pages: TextPages | undefined;
+  readonly #isPipelined: boolean;
 
-  constructor(decode = decodeText) {
+  /** `isPipelined` is false if the input never has more than one reply. */
+  constructor(isPipelined = true) {
     super();
-    this.#decode = decode;
+    this.#isPipelined = isPipelined;
   }
 
   /** Returns the reply at `at`, or UNREAD. The result shares no memory with `bytes`. */
-  read(bytes: Uint8Array, at: number, format: AnyFormat, depth = 0): unknown {
+  read(bytes: Uint8Array, at: number, format: AnyFormat): unknown {
+    const reply = this.#value(bytes, at, format, 0);
+    this.#pages = undefined;
+    return reply;
+  }
+
+  #value(bytes: Uint8Array, at: number, format: AnyFormat, depth: number): unknown {
     if (at + 3 > bytes.length) return UNREAD;
     switch (bytes[at]) {
       case BULK:
@@ -70,7 +84,7 @@ export class DirectReader extends LineReader {
     if (length < 0 || !this.endsLine(bytes, end)) return UNREAD;
     // slice() would not copy if `bytes` is a Buffer.
     if (format === "bytes") return new Uint8Array(bytes.subarray(start, end));
-    const text = this.#decode(bytes, start, length);
+    const text = this.#pages?.text(start, length) ?? decodeText(bytes, start, length);
     if (format !== "json") return text;
     try {
       return JSON.parse(text);
@@ -82,9 +96,10 @@ export class DirectReader extends LineReader {
   #array(bytes: Uint8Array, at: number, format: AnyFormat, depth: number): unknown {
     const length = this.length(bytes, at);
     if (length < 0) return UNREAD;
+    this.#expect(length, bytes, format);
     const items: unknown[] = [];
     for (let i = 0; i < length; i++) {
-      const item = this.read(bytes, this.end, format, depth);
+      const item = this.#value(bytes, this.end, format, depth);
       if (item === UNREAD) return UNREAD;
       items.push(item);
     }
@@ -94,11 +109,12 @@ export class DirectReader extends LineReader {
   #map(bytes: Uint8Array, at: number, format: AnyFormat, depth: number): unknown {
     const length = this.length(bytes, at);
     if (length < 0) return UNREAD;
+    this.#expect(2 * length, bytes, format);
     const entries = new Map<string, unknown>();
     for (let i = 0; i < length; i++) {
-      const name = this.read(bytes, this.end, "text", depth);
+      const name = this.#value(bytes, this.end, "text", depth);
       if (typeof name !== "string") return UNREAD;
-      const item = this.read(bytes, this.end, format, depth);
+      const item = this.#value(bytes, this.end, format, depth);
       if (item === UNREAD) return UNREAD;
       entries.set(name, item);
     }
@@ -107,10 +123,17 @@ export class DirectReader extends LineReader {
     return format === "plain" ? Object.fromEntries(entries) : entries;
   }
 
+  /** Prepares for the items of an aggregate. Pages cannot skip the values that remain bytes. */
+  #expect(items: number, bytes: Uint8Array, format: AnyFormat): void {
+    if (format === "bytes") return;
+    if (!this.#isPipelined) this.#pages ??= new TextPages(bytes);
+    else if (items >= MIN_PAGED_ITEMS) this.#pages ??= new TextPages(bytes, items * ITEM_BYTES);
+  }
+
   /** Reads a short line of text. */
   #line(bytes: Uint8Array, start: number): string | typeof UNREAD {
     const end = this.lineEnd(bytes, start);
     if (end < 0) return UNREAD;
-    return isOk(bytes, start, end - start) ? "OK" : this.#decode(bytes, start, end - start);
+    return isOk(bytes, start, end - start) ? "OK" : decodeText(bytes, start, end - start);
   }
 }

@@ -15,6 +15,7 @@ import {
   unknownToken,
 } from "./resp-build.ts";
 import { ScalarReader } from "./resp-direct.ts";
+import { TextPages } from "./text-pages.ts";
 
 /**
  * A reply as a plain value.
@@ -36,15 +37,6 @@ export type TextReply =
   | Map<TextReply, TextReply>
   | { readonly type: "error"; readonly text: string }
   | { readonly type: "push"; readonly items: TextReply[] };
-
-/**
- * A call of TextDecoder costs as much as decoding a kilobyte, so short strings are slices of a page
- * of input that is decoded at once. A slice keeps its page in memory, so pages are small.
- */
-const PAGE_BYTES = 4096;
-/** Longer strings do not start a page. */
-const SLICED_BYTES = 1024;
-const CR = 13;
 
 /** Represents replies as plain values. */
 export class TextModel extends ScalarReader<TextReply> {
@@ -77,18 +69,13 @@ export class TextModel extends ScalarReader<TextReply> {
 class TextBuilder {
   readonly #data: DataView;
   readonly #bytes: Uint8Array;
+  readonly #pages: TextPages;
   #at: number;
-  #page = "";
-  /** The offset in the input at which the page ends, or 0 if there is no page. */
-  #pageEnd = 0;
-  /** The next string's offset in the input minus its index in the page. */
-  #shift = 0;
-  /** True if each byte of the page has become one character. */
-  #isSingleByte = true;
 
   constructor(data: DataView, at: number, bytes: Uint8Array) {
     this.#data = data;
     this.#bytes = bytes;
+    this.#pages = new TextPages(bytes);
     this.#at = at;
   }
 
@@ -99,7 +86,7 @@ class TextBuilder {
     const a = data.getUint32(at + TOKEN_AT.first, true);
     const b = data.getUint32(at + TOKEN_AT.second, true);
     this.#at = at + TOKEN_BYTES;
-    if (kind === 36 /* $ */ || kind === 43 /* + */) return this.#text(a, b);
+    if (kind === 36 /* $ */ || kind === 43 /* + */) return this.#pages.text(a, b);
     if (kind === 58 /* : */) return integer(a, b | 0);
     return this.#other(kind, a, b);
   }
@@ -114,7 +101,7 @@ class TextBuilder {
         return this.#items(a);
       case 45 /* - */:
       case 33 /* ! */:
-        return { type: "error", text: this.#text(a, b) };
+        return { type: "error", text: this.#pages.text(a, b) };
       case 62 /* > */:
         return { type: "push", items: this.#items(a) };
       case 37 /* % */:
@@ -124,15 +111,15 @@ class TextBuilder {
       case 35 /* # */:
         return a === 1;
       case 44 /* , */:
-        return double(this.#text(a, b));
+        return double(this.#pages.text(a, b));
       case 40 /* ( */:
-        return bigNumber(this.#text(a, b));
+        return bigNumber(this.#pages.text(a, b));
       case 61 /* = */:
         // The format may have any bytes, so the position in the page is lost.
-        this.#pageEnd = 0;
-        return this.#text(a + 4, b - 4);
+        this.#pages.reset();
+        return this.#pages.text(a + 4, b - 4);
       case 36 | RESP_FLAG.streamed:
-        this.#pageEnd = 0;
+        this.#pages.reset();
         return this.#chunks();
       case 42 | RESP_FLAG.streamed:
       case 126 | RESP_FLAG.streamed:
@@ -182,40 +169,6 @@ class TextBuilder {
       chunks.push(this.#bytes.subarray(offset, offset + size));
     }
     return decodeUtf8(concat(chunks));
-  }
-
-  /** Decodes a string. Every string of a page must be decoded, in order. */
-  #text(offset: number, length: number): string {
-    const end = offset + length;
-    if (end >= this.#pageEnd) {
-      const isLast = end + 2 === this.#bytes.length;
-      if (isLast || length > SLICED_BYTES) return decodeText(this.#bytes, offset, length);
-      this.#decodePage(offset);
-    }
-    const start = offset - this.#shift;
-    return this.#page.slice(start, this.#isSingleByte ? start + length : this.#endOf(offset, end));
-  }
-
-  #decodePage(offset: number): void {
-    this.#pageEnd = Math.min(offset + PAGE_BYTES, this.#bytes.length);
-    this.#page = decodeUtf8(this.#bytes.subarray(offset, this.#pageEnd));
-    this.#shift = offset;
-    this.#isSingleByte = this.#page.length === this.#pageEnd - offset;
-  }
-
-  /**
-   * Returns the index at which a string ends in a page with multi-byte characters. A CR follows the
-   * string, and each CR of the input is a CR in the page, even after invalid UTF-8.
-   */
-  #endOf(offset: number, end: number): number {
-    let index = this.#page.indexOf("\r", offset - this.#shift);
-    if (index === end - this.#shift) return index;
-    const bytes = this.#bytes;
-    for (let at = bytes.indexOf(CR, offset); at < end; at = bytes.indexOf(CR, at + 1)) {
-      index = this.#page.indexOf("\r", index + 1);
-    }
-    this.#shift = end - index;
-    return index;
   }
 }
 

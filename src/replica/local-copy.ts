@@ -1,6 +1,5 @@
 /** The replica's kernel. It stores the keys that the server sends, and runs reads on them. */
 import { fromLatin1 } from "../base/latin1.ts";
-import { decodeUtf8 } from "../base/utf8.ts";
 import { DirectReader, UNREAD } from "../client/direct-reader.ts";
 import { plainReply } from "../client/plain-reply.ts";
 import { type AnyFormat, formatReply } from "../client/reply-format.ts";
@@ -8,7 +7,6 @@ import { wholeReplies } from "../client/reply-reader.ts";
 import { RequestBuffer } from "../client/request-buffer.ts";
 import type { ClientCodec } from "../codec/client-codec.ts";
 import { joined } from "../codec/concat.ts";
-import { decodeText } from "../codec/resp-build.ts";
 import { type FeedClient, KernelDriver } from "../engine/kernel-driver.ts";
 import { runCommand } from "../engine/run-command.ts";
 import { KeyCopy } from "../store/changes/key-copy.ts";
@@ -23,8 +21,6 @@ export { UNREAD };
 const CEILING_BYTES = 1024 * 1024 * 1024;
 /** A longer reply comes from the server, which sends it in parts. */
 const MAX_REPLY_BYTES = 256 * 1024 * 1024;
-/** A reply up to this size is decoded as a whole, which is faster than string by string. */
-const SHORT_REPLY_BYTES = 16 * 1024;
 /** The header of a HyperLogLog, in which PFCOUNT caches its result. */
 const HLL_HEADER_BYTES = 16;
 const MINUS = 45;
@@ -41,14 +37,12 @@ export class LocalCopy {
   readonly #driver: KernelDriver;
   readonly #client: FeedClient;
   readonly #requests = new RequestBuffer();
-  readonly #reader = new DirectReader((bytes, at, length) => this.#decode(bytes, at, length));
+  readonly #reader = new DirectReader(false);
   /** The read in progress, its format, and its reply or the parts of its reply. */
   #read: LocalRead | undefined;
   #format: AnyFormat = "bytes";
   #reply: unknown;
   #parts: Uint8Array[] = [];
-  /** The bytes that are being converted, if each of them is one character. */
-  #text: string | undefined;
 
   /** `kernel` is a new instance of types.wasm, and `secret` is 16 random bytes. */
   constructor(kernel: KernelExports, secret: Uint8Array, codec: ClientCodec) {
@@ -116,15 +110,7 @@ export class LocalCopy {
 
   #convert(bytes: Uint8Array): unknown {
     this.isNull = bytes[0] === NULL;
-    this.#text = undefined;
     return this.#reader.read(bytes, 0, this.#format);
-  }
-
-  #decode(bytes: Uint8Array, start: number, length: number): string {
-    if (bytes.length > SHORT_REPLY_BYTES) return decodeText(bytes, start, length);
-    this.#text ??= decodeUtf8(bytes);
-    if (this.#text.length !== bytes.length) return decodeText(bytes, start, length);
-    return this.#text.slice(start, start + length);
   }
 
   /** Converts a reply that came in parts, or that needs the codec. Throws RingletError BAD_JSON. */

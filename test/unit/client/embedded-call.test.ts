@@ -122,6 +122,37 @@ describe("the direct reader", () => {
     expect(readCount).toBeGreaterThan(400);
   });
 
+  it("decodes the strings of long replies as it decodes each string alone", () => {
+    const piece = fc.constantFrom(
+      "a",
+      "some words ",
+      "\r\n",
+      "\xc3\xa9",
+      "\xf0\x9f\x98\x80",
+      "\xe2\x82",
+      "\xff",
+      "\xef\xbb\xbf",
+    );
+    const string = fc
+      .tuple(fc.array(piece, { maxLength: 6 }), fc.constantFrom(1, 1, 1, 5, 100))
+      .map(([pieces, times]) => pieces.join("").repeat(times));
+    const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
+    const bytesOf = (text: string) => new Uint8Array(Buffer.from(text, "latin1"));
+    const textOf = (text: string) => Buffer.from(text, "latin1").toString();
+    const reader = new DirectReader();
+    const property = fc.property(fc.array(string, { maxLength: 200, size: "max" }), (strings) => {
+      const array = `*${strings.length}\r\n${strings.map(bulk).join("")}`;
+      const pairs = strings.map((text, i) => bulk(`\xc3\xa9${i}`) + bulk(text));
+      const input = bytesOf(`${array}%${pairs.length}\r\n${pairs.join("")}`);
+      const mapOf = (convert: (text: string) => unknown) =>
+        new Map(strings.map((text, i) => [textOf(`\xc3\xa9${i}`), convert(text)]));
+      expect(reader.read(input, 0, "text")).toEqual(strings.map(textOf));
+      expect(reader.read(input, array.length, "bytes")).toEqual(mapOf(bytesOf));
+      expect(reader.read(input, array.length, "text")).toEqual(mapOf(textOf));
+    });
+    fc.assert(property, { seed: 1, numRuns: 30 });
+  });
+
   it("gives each call its own reply, wherever the output is split", async () => {
     const output = encode("$5\r\n:12\r\n\r\n-ERR no\r\n*2\r\n:1\r\n:2\r\n_\r\n:-7\r\n");
     for (let cut = 0; cut <= output.length; cut++) {
