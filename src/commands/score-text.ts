@@ -36,8 +36,9 @@ export function scoreText(score: number): string {
 export function fullText(value: number, precision = MAX_DIGITS): string {
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
   const sign = value < 0 || Object.is(value, -0) ? "-" : "";
-  if (value === 0) return `${sign}0`;
-  const { digits, exponent } = digitsOf(Math.abs(value).toExponential(precision - 1));
+  const size = Math.abs(value);
+  if (Number.isSafeInteger(size) && size < 10 ** precision) return sign + size;
+  const { digits, exponent } = digitsOf(size.toExponential(precision - 1));
   if (exponent >= -4 && exponent < precision) {
     const zeros = "0".repeat(Math.max(0, exponent + 1 - digits.length));
     return sign + withPoint(digits + zeros, exponent);
@@ -53,9 +54,10 @@ const MAX_DIGITS = 17;
  * ten of the first digit.
  */
 function digitsOf(text: string): { readonly digits: string; readonly exponent: number } {
-  const [mantissa, exponent] = text.split("e") as [string, string];
-  const digits = mantissa.replace(".", "").replace(/0+$/, "") || "0";
-  return { digits, exponent: Number(exponent) };
+  const mark = text.indexOf("e");
+  let end = mark;
+  while (end > 2 && text[end - 1] === "0") end--;
+  return { digits: text[0] + text.slice(2, end), exponent: Number(text.slice(mark + 1)) };
 }
 
 /** Inserts the decimal point into digits whose first digit has the weight 10^exponent. */
