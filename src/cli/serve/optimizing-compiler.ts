@@ -1,7 +1,8 @@
-// Delays TurboFan, the last tier of V8's compilers. A request passes hundreds of short functions, which
-// the tier below, Maglev, runs as fast unless the server is saturated. Compiling them again would take
-// a tenth of the processor time of a moderate load. The flag applies to the whole process, so embedded
-// nodes never set it.
+// Delays TurboFan, the last tier of V8's compilers, on a standalone server. Its requests pass few
+// functions, which the tier below, Maglev, runs as fast unless the server is saturated. Compiling them
+// again would add a third to the processor time after a start. A cluster member runs much more code
+// for a request, and gains more from TurboFan than it costs. The flag applies to the whole process, so
+// embedded nodes never set it.
 
 const FLAG = "--invocation-count-for-turbofan";
 /** V8's default is 3,000. A saturated server reaches this number within a second. */

@@ -15,7 +15,6 @@ import { cannotServe } from "./cannot-serve.ts";
 import { allowHeapGrowth } from "./heap-growth.ts";
 import { openLog } from "./log.ts";
 import { warnOfOpenListeners } from "./open-listeners.ts";
-import { delayOptimizingCompiler } from "./optimizing-compiler.ts";
 import { print } from "./output.ts";
 import { readyLine } from "./ready-line.ts";
 import type { ServeOptions } from "./serve-options.ts";
@@ -36,7 +35,6 @@ export async function serveInstance(options: ServeOptions): Promise<number> {
     throw cannotServe(error, options);
   });
   allowHeapGrowth();
-  delayOptimizingCompiler();
   warnOfOpenListeners(options, log);
   const mode = options.autopilot?.discover === undefined ? "home in a bucket" : "autopilot";
   instance.ready().then(

@@ -220,8 +220,8 @@ export async function start(
       supervised,
       true,
     );
-    if (node.served.node.ring !== undefined) allowHeapGrowth();
-    delayOptimizingCompiler();
+    if (node.served.node.ring === undefined) delayOptimizingCompiler();
+    else allowHeapGrowth();
     return node;
   } catch (error) {
     throw cannotServe(error, supervised ? undefined : options);
