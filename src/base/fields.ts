@@ -14,11 +14,15 @@ const TEXT = new TextEncoder();
  * TextDecoder costs more than processing a whole message.
  */
 const SHORT_TEXT = 64;
+const MAX_NAMES = 64;
 const WORD = 2 ** 32;
 const ASCII_END = 0x7f;
 
 /** Writes fields into a growing buffer. */
 export class FieldWriter extends ByteWriter {
+  /** The encodings of the strings that name() has written. */
+  #names: Map<string, Uint8Array> | undefined;
+
   /** Writes a non-negative safe integer as a u64. */
   integer(value: number): this {
     if (!Number.isSafeInteger(value) || value < 0)
@@ -65,6 +69,18 @@ export class FieldWriter extends ByteWriter {
       bytes[at + index] = code;
     }
     return this;
+  }
+
+  /** Like text(), for a string that this writer writes again and again, such as a member's name. */
+  name(value: string): this {
+    this.#names ??= new Map();
+    let field = this.#names.get(value);
+    if (field === undefined) {
+      if (this.#names.size === MAX_NAMES) this.#names.clear();
+      field = new FieldWriter().text(value).done();
+      this.#names.set(value, field);
+    }
+    return this.raw(field);
   }
 
   /** Writes a count, followed by each byte string. */

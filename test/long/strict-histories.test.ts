@@ -198,8 +198,8 @@ describe("the checkers detect that", () => {
     expect(await votesTwice(StrictStore)).toBe(false);
     const change = {
       file: "strict/disk/records.ts",
-      from: ".text(vote ?? NO_VOTE)",
-      to: ".text(NO_VOTE)",
+      from: ".name(vote ?? NO_VOTE)",
+      to: ".name(NO_VOTE)",
     };
     const mutant = await mutants.load(change, "strict/disk/strict-store.ts");
     expect(await votesTwice(mutant.StrictStore as typeof StrictStore)).toBe(true);

@@ -112,7 +112,7 @@ export class RingGroupLinks implements GroupLinks {
     const way = this.#wayTo(to);
     if (way === undefined) return;
     const before = way.writer!.length;
-    way.writer!.text(group).bytes(packet);
+    way.writer!.name(group).bytes(packet);
     this.#written(way, group, before, false);
   }
 
@@ -128,7 +128,7 @@ export class RingGroupLinks implements GroupLinks {
     const writer = way.writer!;
     const before = writer.length;
     try {
-      const begun = writer.text(group).skip(4);
+      const begun = writer.name(group).skip(4);
       write(writer, packet);
       writer.endBytes(begun);
     } catch (error) {
@@ -210,7 +210,8 @@ export class RingGroupLinks implements GroupLinks {
   }
 
   flush(): void {
-    for (let way = this.#waiting.shift(); way !== undefined; way = this.#waiting.shift()) {
+    while (this.#waiting.length !== 0) {
+      const way = this.#waiting.shift()!;
       const writer = way.writer!;
       const frame = writer.done();
       if (frame.length === FRAME_BYTES.request) {
@@ -220,14 +221,17 @@ export class RingGroupLinks implements GroupLinks {
       // If the link breaks during the send, groups may write more packets, which need a new buffer.
       way.writer = undefined;
       const fits = frame.length - FRAME_BYTES.request <= (this.#ring.maxBodyBytes ?? frame.length);
-      for (const part of fits ? [frame] : framePerPacket(frame)) {
-        writeRequestHead(part, REQUEST_KIND.group);
-        // Raft retransmits packets that are lost.
-        this.#ring.tell(way.member, part);
-      }
+      if (fits) this.#tell(way.member, frame);
+      else for (const part of framePerPacket(frame)) this.#tell(way.member, part);
       writer.release();
       way.writer ??= writer;
     }
+  }
+
+  /** Raft retransmits packets that are lost. */
+  #tell(member: Member, frame: Uint8Array): void {
+    writeRequestHead(frame, REQUEST_KIND.group);
+    this.#ring.tell(member, frame);
   }
 
   onPacket(group: string, listener: Listener, isBrief = false): void {

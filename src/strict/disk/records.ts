@@ -50,7 +50,7 @@ export const hasHead = (bytes: Uint8Array): boolean =>
 export function writeHardState(writer: FieldWriter, { term, vote, committed }: HardState): void {
   writer
     .integer(term)
-    .text(vote ?? NO_VOTE)
+    .name(vote ?? NO_VOTE)
     .integer(committed);
 }
 

@@ -28,6 +28,17 @@ describe("binary fields", () => {
     }
   });
 
+  it("write a cached name like any text, also after the cache has overflowed", () => {
+    const few = ["", "ä", "ab", "ac", "x".repeat(300)];
+    const many = Array.from({ length: 200 }, (_, at) => `member-${at}`);
+    const [cached, plain] = [new FieldWriter(), new FieldWriter()];
+    for (const name of [...few, ...few, ...many, ...few, ...many.toReversed()]) {
+      cached.name(name);
+      plain.text(name);
+    }
+    expect(cached.done()).toEqual(plain.done());
+  });
+
   it("decode cached names correctly, including many, similar and long names", () => {
     const few = ["", "ä", "ab", "ac", "bb", "x".repeat(300)];
     const many = Array.from({ length: 40 }, (_, at) => `member-${at}`);
