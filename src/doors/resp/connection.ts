@@ -411,7 +411,7 @@ export class RespConnection
       session.lastCommand === "watch" && (ring ?? strict) !== undefined && backend === undefined;
     if (!isWatch && !this.#isMuted && session.replies === "on") return;
     const mayEnd = restBytes <= MAX_REFED_BYTES || this.#feeds < MAX_LONG_FEEDS;
-    const changesMuting = this.#isMuted !== this.#shouldMute;
+    const changesMuting = this.#isMuted !== this.#shouldMute();
     const allowsFastPath = changesMuting || this.#maySkip || (isWatch && session.isPlainAndStrict);
     const mustEnd = changesMuting && this.#isMuted;
     this.endsFeed = isAnswered && (mustEnd || (mayEnd && allowsFastPath));
@@ -419,14 +419,14 @@ export class RespConnection
   }
 
   /** The fast paths append a client's invalidations to its replies, and a proxy has its own path. */
-  get #shouldMute(): boolean {
+  #shouldMute(): boolean {
     const { replies, tracker } = this.session;
     if (replies !== "off" || tracker !== undefined) return false;
     return this.#isMuted || (this.#door.dispatcher.backend === undefined && !this.#isGated());
   }
 
   #updateMuting(): void {
-    if (this.#isMuted === this.#shouldMute) return;
+    if (this.#isMuted === this.#shouldMute()) return;
     this.#isMuted = !this.#isMuted;
     this.session.setHostOnly("replies", !this.#isMuted && this.session.replies !== "on");
   }

@@ -71,41 +71,43 @@ export class RespOutput<Client extends OutputClient> extends ClientOutput {
 
   /** Like pendingBytes, plus the output that waits for other nodes or is being gathered. */
   get unsentBytes(): number {
-    return this.writtenBytes + this.#withheldBytes;
+    return this.writtenBytes + this.#withheldBytes();
   }
 
   override get memoryBytes(): number {
-    return super.memoryBytes + this.#unwrittenBytes + this.#heldBytes + this.pushes.memoryBytes;
+    return super.memoryBytes + this.#unwrittenBytes() + this.#heldBytes() + this.pushes.memoryBytes;
   }
 
   override get heldReplyBytes(): number {
-    return super.heldReplyBytes + this.#unwrittenBytes;
+    return super.heldReplyBytes + this.#unwrittenBytes();
   }
 
   protected override get earlierReplyBytes(): number {
-    return super.heldReplyBytes + this.#gatedBytes;
+    return super.heldReplyBytes + this.#gatedBytes();
   }
 
   override get isFull(): boolean {
     // Each chunk of input asks this, and writtenBytes passes through all layers of the stream.
-    const bytes = (this.wasAllAccepted ? 0 : this.writtenBytes) + this.#withheldBytes;
+    const bytes = (this.wasAllAccepted ? 0 : this.writtenBytes) + this.#withheldBytes();
     return bytes > this.memory.limits.outputLimitBytes && !this.#isHidden;
   }
 
   /** The unsent output that has not been written to the stream. */
-  get #withheldBytes(): number {
-    return (this.rest?.heldBytes ?? 0) + this.pushes.heldBytes + this.#gatedBytes + this.#heldBytes;
+  #withheldBytes(): number {
+    return (
+      (this.rest?.heldBytes ?? 0) + this.pushes.heldBytes + this.#gatedBytes() + this.#heldBytes()
+    );
   }
 
-  get #unwrittenBytes(): number {
+  #unwrittenBytes(): number {
     return this.#restBytes + this.#expected.reservedBytes;
   }
 
-  get #gatedBytes(): number {
+  #gatedBytes(): number {
     return this.#client.gate?.waitingBytes(this.#client.session.kernelConnection) ?? 0;
   }
 
-  get #heldBytes(): number {
+  #heldBytes(): number {
     return (this.#held?.bytes ?? 0) + (this.#subscriptions?.heldBytes ?? 0);
   }
 
@@ -264,7 +266,7 @@ export class RespOutput<Client extends OutputClient> extends ClientOutput {
     if (!this.isOpen) return;
     const changes = this.#door.dispatcher.unstoredScriptChanges;
     if (changes !== undefined && !this.#awaitsScriptWrites) void this.#holdUntilScriptEnds(changes);
-    if (this.#holdsMessages) {
+    if (this.#holdsMessages()) {
       this.pushes.holdBytes(bytes.slice());
       this.recount();
     } else this.#sendPush(bytes);
@@ -303,12 +305,12 @@ export class RespOutput<Client extends OutputClient> extends ClientOutput {
     } else stream.write(bytes);
   }
 
-  get #holdsMessages(): boolean {
+  #holdsMessages(): boolean {
     return this.rest !== undefined || this.awaitsScript || this.#awaitsScriptWrites;
   }
 
   sendHeldPushes(): void {
-    if (this.#holdsMessages) return;
+    if (this.#holdsMessages()) return;
     const pushes = this.pushes.take();
     // A write can cause new pushes, which must not get between these.
     if (pushes.length > 0) this.#sendPush(joined(pushes));

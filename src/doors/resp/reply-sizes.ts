@@ -74,7 +74,7 @@ export class ReplySizes {
     total: number,
   ): Forecast | undefined {
     const node = this.#node;
-    if (this.#isCalm && !this.#samples(session)) return undefined;
+    if (this.#isCalm() && !this.#samples(session)) return undefined;
     if (!session.authenticated || node.backend !== undefined) return undefined;
     const input = joined(total <= MAX_INPUT_BYTES ? parts : splitParts(parts, MAX_INPUT_BYTES)[0]);
     const requests = new RequestWalker(input);
@@ -97,7 +97,7 @@ export class ReplySizes {
   }
 
   /** True if no large replies are unread or expected, and no request in #repeated is unanswered. */
-  get #isCalm(): boolean {
+  #isCalm(): boolean {
     return this.#memory.replyBytes === 0 && this.#repeated.size === 0;
   }
 
@@ -210,7 +210,7 @@ export class ReplySizes {
 
   /** Forgets the replies when no client is behind, because the values change. */
   tick(): void {
-    if (this.#isCalm) this.#remembered.clear();
+    if (this.#isCalm()) this.#remembered.clear();
   }
 }
 

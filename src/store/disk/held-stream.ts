@@ -73,7 +73,7 @@ export class HeldStream extends ForwardingStream {
   }
 
   override write(bytes: Uint8Array): void {
-    if (this.#heldBytes === 0 && this.#isSettled) {
+    if (this.#heldBytes === 0 && this.#isSettled()) {
       this.inner.write(bytes);
       return;
     }
@@ -87,7 +87,7 @@ export class HeldStream extends ForwardingStream {
     // The write that started the flush also sends the bytes of the listeners.
     if (this.#isFlushing) return;
     if (this.#isAtOnce) this.#flush();
-    if (this.#isAtOnce && isFirst && this.#isSettled) {
+    if (this.#isAtOnce && isFirst && this.#isSettled()) {
       this.#send(this.#held.splice(0));
       return;
     }
@@ -101,7 +101,7 @@ export class HeldStream extends ForwardingStream {
     return length < MIN_POOLED_BYTES ? undefined : this.#settling.buffers;
   }
 
-  get #isSettled(): boolean {
+  #isSettled(): boolean {
     return this.#settling.isSettled;
   }
 
@@ -119,7 +119,7 @@ export class HeldStream extends ForwardingStream {
   }
 
   expectWrite(): void {
-    if (!this.#isSettled) this.#settling.whenSettled(this.#letGo);
+    if (!this.#isSettled()) this.#settling.whenSettled(this.#letGo);
   }
 
   writeUnheld(bytes: Uint8Array): void {

@@ -320,7 +320,7 @@ export class LogHost {
   #persistReady(store: StrictStore, { persist, replies }: Ready): void {
     const { raft, send } = this.#parts;
     // A change of only the commit index is not written, because the leader announces it again.
-    const isToSync = persist?.isOptional === false && store.append(persist, this.#replayable);
+    const isToSync = persist?.isOptional === false && store.append(persist, this.#replayable());
     if (isToSync || this.#isSyncing) {
       const mark = raft.log.beginDurable();
       const mayLeave = (message: Message) => isFree(message) && message.term <= this.#syncedTerm;
@@ -336,7 +336,7 @@ export class LogHost {
   }
 
   /** The index up to which all entries are applied, and the outcomes of their scripts committed. */
-  get #replayable(): LogIndex {
+  #replayable(): LogIndex {
     const { index, unlogged } = this.#parts.machine;
     return Math.min(index, unlogged.firstIndex - 1);
   }

@@ -386,14 +386,14 @@ export class ScriptEntries {
   }
 
   /** The unfinished outcome that the log is waiting for. */
-  get #running(): LoggedOutcome | undefined {
+  #running(): LoggedOutcome | undefined {
     const logged = this.#next && this.#logged.get(this.#next.index);
     return logged?.latest === undefined || logged.isComplete ? undefined : logged;
   }
 
   /** The error for clients while a script exceeds busy-reply-threshold. Undefined otherwise. */
   get busyText(): string | undefined {
-    const running = this.#running;
+    const running = this.#running();
     return running?.has(PART.busy) === true ? busyText(running) : undefined;
   }
 
@@ -403,14 +403,14 @@ export class ScriptEntries {
    */
   async kill(isFunction: boolean): Promise<void> {
     const { runtime } = this.#parts;
-    const running = this.#running;
+    const running = this.#running();
     if (running === undefined) throw busy(notBusy().message);
     if (running.has(PART.isFunction) !== isFunction) throw busy(busyText(running));
     const { at, run, runner } = running.latest!;
     const position = running.endedScripts;
     const until = runtime.monotonic() + KILL_WAIT_MS;
     const isSameScript = () =>
-      this.#running?.latest?.run === run && running.endedScripts === position;
+      this.#running()?.latest?.run === run && running.endedScripts === position;
     while (isSameScript()) {
       if (running.has(PART.hasWritten)) throw unkillable(runner);
       if (runtime.monotonic() >= until) {
