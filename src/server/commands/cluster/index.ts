@@ -15,7 +15,7 @@ const described = container(
     group: "server",
     since: "3.0.0",
     summary:
-      "Describes the cluster to Redis Cluster clients. A standalone node returns an error unless it has --cluster-enabled.",
+      "Describes the cluster to Redis Cluster clients. With --answer-as plain, which is the default, a member refuses every subcommand except KEYSLOT. A standalone node returns an error unless it has --cluster-enabled.",
   },
   [
     countkeysinslot,
