@@ -290,8 +290,11 @@ export abstract class ClientConnection<ClientState extends BasicSession>
   }
 
   /** Pauses reading from a waiting client once enough of its input is buffered. */
-  protected pauseWhileWaiting(pendingBytes: number): void {
-    const limit = this.#isBlocked ? MAX_INPUT_WHILE_BLOCKED_BYTES : MAX_INPUT_WHILE_WAITING_BYTES;
+  protected pauseWhileWaiting(
+    pendingBytes: number,
+    enoughBytes = MAX_INPUT_WHILE_WAITING_BYTES,
+  ): void {
+    const limit = this.#isBlocked ? MAX_INPUT_WHILE_BLOCKED_BYTES : enoughBytes;
     this.#pausedByWait = pendingBytes > limit;
     this.#updateReading();
   }

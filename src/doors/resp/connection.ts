@@ -263,6 +263,15 @@ export class RespConnection
     return isReadOnlyInput(bytes, (name) => table.get(name)?.facts.flags);
   }
 
+  /**
+   * True while a large proposal waits for the Raft log, unless the input of other clients keeps the
+   * log busy. Many clients with longer proposals could exceed --group-max-waiting.
+   */
+  get #readsAhead(): boolean {
+    if (!this.isWaiting || !this.isRunning || this.#waitsOnHost) return false;
+    return this.#door.memory.inputBytes - this.inputMemoryBytes < NEXT_PROPOSAL.enoughBytes;
+  }
+
   protected take(bytes: Uint8Array): void {
     const pending = this.#pending;
     this.#slice.begin();
@@ -275,6 +284,11 @@ export class RespConnection
       if (pendingBytes === 0) this.#run(this.#single, total);
       else pending.takeWith(bytes, (parts) => this.#run(parts, total));
       this.#single[0] = EMPTY;
+      return;
+    }
+    if (this.#readsAhead) {
+      pending.push(bytes, NEXT_PROPOSAL.blockBytes);
+      this.pauseWhileWaiting(pending.bytes, NEXT_PROPOSAL.enoughBytes);
       return;
     }
     pending.push(bytes);
@@ -922,6 +936,7 @@ export class RespConnection
       this.awaitAnswer();
       next();
     }
+    if (this.#readsAhead) this.pauseWhileWaiting(this.#pending.bytes, NEXT_PROPOSAL.enoughBytes);
     if (this.waiting) return;
     this.resumeReading();
     if (this.#ended) this.#endAfterReplies();
@@ -1023,3 +1038,8 @@ const MAX_REFED_BYTES = 256 * 1024;
 const MAX_LONG_FEEDS = 16;
 /** Input of at least this size counts as a bulk load. */
 const BULK_BYTES = 16 * 1024;
+/**
+ * The input that is read while a large proposal waits for the Raft log, and the size of its buffer,
+ * which also holds the last chunk. A client has one proposal in flight, and each costs a round trip.
+ */
+const NEXT_PROPOSAL = { enoughBytes: 512 * 1024, blockBytes: 768 * 1024 } as const;

@@ -46,9 +46,13 @@ export class PendingInput {
     return this.scannedBytes === 0 && this.#bytes + bytes.length >= this.neededBytes;
   }
 
-  /** Appends a copy of `bytes`. */
-  push(bytes: Uint8Array): void {
-    if (!this.#putInBlock(bytes) && !this.#putInLongerBlock(bytes)) this.#parts.push(bytes.slice());
+  /** Appends a copy of `bytes`. With `blockBytes`, input up to that size is collected in one block. */
+  push(bytes: Uint8Array, blockBytes = 0): void {
+    const length = this.#bytes + bytes.length;
+    const needsBlock = blockBytes > Math.max(length, this.#bytes + this.spareBytes);
+    const isGathered = needsBlock && this.#gather([...this.#parts, bytes], 0, length, blockBytes);
+    if (!isGathered && !this.#putInBlock(bytes) && !this.#putInLongerBlock(bytes))
+      this.#parts.push(bytes.slice());
     this.#bytes += bytes.length;
     this.#changed();
   }
