@@ -71,7 +71,7 @@ export class ChunkMeter {
         this.#loggedLeft--;
         this.#log(chunk, this.#count(chunk, ms, 1), { ms, replyBytes, hasWaited: chunk.hasWaited });
       } else {
-        const weight = this.#sampler.weightOf(chunk.parts[0]!);
+        const weight = this.#sampler.weightOf(chunk.parts[0]!, chunk.bytes);
         if (weight !== 0) this.#count(chunk, ms, weight);
       }
     }

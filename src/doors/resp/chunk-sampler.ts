@@ -7,6 +7,8 @@ const GROUPS = 256;
 const EXACT_COMMANDS = 32;
 /** The counts start again after a tick with at most this many chunks. */
 const FEW_CHUNKS = 32;
+/** A long chunk counts as one more for each multiple of this size, because it is costly to examine. */
+const CHUNK_BYTES = 16 * 1024;
 /** The sampling period then grows up to this value. A prime avoids the periods of workloads. */
 const MAX_PERIOD = 251;
 /** Each further command lengthens the period by this many chunks. */
@@ -41,11 +43,11 @@ export class ChunkSampler {
   }
 
   /** Returns the number of chunks that this chunk stands for, or 0 if it is not a sample. */
-  weightOf(input: ArrayLike<number>): number {
+  weightOf(input: ArrayLike<number>, bytes: number): number {
     const group = input.length > 10 ? groupOf(input) : 0;
     const beyond = this.#examined[group]! - EXACT_COMMANDS;
     const chunks = ++this.#skipped[group]!;
-    this.#chunks++;
+    this.#chunks += Math.ceil(bytes / CHUNK_BYTES);
     if (chunks <= PERIOD_STEP * beyond && chunks < MAX_PERIOD) return 0;
     this.#skipped[group] = 0;
     this.#group = group;
