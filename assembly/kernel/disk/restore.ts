@@ -4,7 +4,7 @@
 
 import { RESTORE } from "../../generated/disk";
 import { FRAME_AT } from "../../generated/frames";
-import { lookUpTogether } from "../batch";
+import { lookUpTogether } from "../table/look-up-together";
 import { expiredUpTo, now, observeStamp, suspendExpiry } from "../clock";
 import { RING } from "../features";
 import { detachOlder } from "../table/detached";

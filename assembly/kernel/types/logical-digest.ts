@@ -31,7 +31,9 @@ import {
   recordValueLength,
 } from "../records/record";
 import { entryFind } from "../table/entries";
+import { lookUpTogether } from "../table/look-up-together";
 import { noteHit } from "../table/lookups";
+import { tableHome } from "../table/table";
 import { kind, openRecord, size } from "./collection";
 import { walkFrom, walkOn } from "./walk";
 
@@ -43,6 +45,10 @@ const HEAD_BYTES: u32 = 5;
 const CRLF: u16 = 0x0a0d;
 /** Later expiry times are stored in another form (records/far-expiry.ts). */
 const NEAR_MS: u64 = 1 << 45;
+/** The number of keys that are prefetched together, and their hashes and slots. */
+const GROUP_KEYS: u32 = 32;
+const hashes: u32 = <u32>memory.data(GROUP_KEYS << 2, 4);
+const slots: u32 = <u32>memory.data(GROUP_KEYS << 2, 4);
 
 let workLeft: i64 = 0;
 let reached: u32 = 0;
@@ -124,10 +130,12 @@ export function digestKeys(
   protocol: u32,
 ): u32 {
   workLeft = work;
-  for (; index < end; index++) {
+  for (const first = index; index < end; index++) {
+    const inGroup = (index - first) % GROUP_KEYS;
+    if (inGroup == 0) prefetch(database, argv + (index << 3), min(GROUP_KEYS, end - index));
     const key = load<u32>(argv + (index << 3));
     const length = load<u32>(argv + (index << 3), 4);
-    const hash = keyHash(key, length);
+    const hash = load<u32>(hashes + (inGroup << 2));
     const record = entryFind(database, hash, key, length);
     const item = to + HEAD_BYTES;
     if (record == 0) {
@@ -148,6 +156,16 @@ export function digestKeys(
   }
   reached = to;
   return index;
+}
+
+/** Stores the hashes of the first `count` arguments, and loads their records into the cache. */
+function prefetch(database: u32, argv: u32, count: u32): void {
+  for (let index: u32 = 0; index < count; index++) {
+    const hash = keyHash(load<u32>(argv + (index << 3)), load<u32>(argv + (index << 3), 4));
+    store<u32>(hashes + (index << 2), hash);
+    store<u32>(slots + (index << 2), tableHome(database, hash));
+  }
+  lookUpTogether(hashes, slots, count);
 }
 
 /** Returns the work that digestKeys() or digestElements() has not used. */

@@ -134,6 +134,18 @@ describe.each([
   });
 });
 
+it("MDIGEST of many keys has the same items as MDIGEST of each key", () => {
+  const harness = newHarness(true);
+  const keys = Array.from({ length: 200 }, (_, index) => `key:${index}`);
+  for (const [index, key] of keys.entries()) {
+    // The host digests streams, so each ends a call of the kernel.
+    if (index % 70 === 69) harness.run("XADD", key, "1-1", "field", key);
+    else if (index % 7 !== 0) harness.run("SET", key, key);
+  }
+  const singly = keys.map((key) => itemsOf(harness, "MDIGEST", key)[0]);
+  expect(itemsOf(harness, "MDIGEST", ...keys)).toEqual(singly);
+});
+
 it("MDIGEST lets other clients run during a large value", () => {
   const harness = newHarness(true);
   for (let at = 0; at < 300; at++) harness.run("RPUSH", "k", "x".repeat(20_000));
