@@ -116,7 +116,8 @@ function entriesOf(first: EntryId, items: readonly PackedItem[]): StreamEntry[] 
   const several = (count: number): Uint8Array[] => {
     if (!(count >= 0 && count <= items.length - at))
       throw broken("the entries of a stream are cut off");
-    return Array.from({ length: count }, () => bytesOf(next()));
+    at += count;
+    return items.slice(at - count, at).map(bytesOf);
   };
   let left = number() + number();
   const fields = several(number());
@@ -135,11 +136,14 @@ function entriesOf(first: EntryId, items: readonly PackedItem[]): StreamEntry[] 
   return entries;
 }
 
+/** Uses no DataView, which would make V8 allocate a separate buffer for each ID. */
 function idOf(ms: bigint, sequence: bigint): EntryId {
   const id = new Uint8Array(ID_BYTES);
-  const view = new DataView(id.buffer);
-  view.setBigUint64(0, ms);
-  view.setBigUint64(8, sequence);
+  const parts = [ms >> 32n, ms, sequence >> 32n, sequence];
+  for (let at = 0; at < ID_BYTES; at += 4) {
+    const part = Number(BigInt.asUintN(32, parts[at / 4]!));
+    for (let byte = 0; byte < 4; byte++) id[at + byte] = part >>> (24 - 8 * byte);
+  }
   return id;
 }
 
