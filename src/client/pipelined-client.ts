@@ -400,12 +400,14 @@ export abstract class PipelinedClient {
         this.#waiters[this.#answered++]!.answered({ type: "null" });
         continue;
       }
-      if (bytes[at] !== PLUS && bytes[at] !== COLON) break;
-      const end = bytes.indexOf(LF, at);
-      if (end < 0) break;
-      at = end + 1;
-      if (earlier.count > 0) earlier.count--;
-      else this.#waiters[this.#answered++]!.answered({ type: "null" });
+      let end = endOfSimpleReply(bytes, at);
+      for (; end !== 0 && earlier.count > 0; earlier.count--) {
+        at = end;
+        end = endOfSimpleReply(bytes, at);
+      }
+      if (end === 0) break;
+      at = end;
+      this.#waiters[this.#answered++]!.answered({ type: "null" });
     }
     return at === 0 ? bytes : bytes.subarray(at);
   }
@@ -424,6 +426,14 @@ export abstract class PipelinedClient {
     this.#answered++;
     waiter.answered(value);
   }
+}
+
+/** Returns the end of the simple string or integer at `start`, or 0 for any other or incomplete reply. */
+function endOfSimpleReply(bytes: Uint8Array, start: number): number {
+  if (start === bytes.length || (bytes[start] !== PLUS && bytes[start] !== COLON)) return 0;
+  // For a line of a few bytes, a loop is several times as fast as indexOf().
+  for (let at = start + 1; at < bytes.length; at++) if (bytes[at] === LF) return at + 1;
+  return 0;
 }
 
 const SETTLED = Promise.resolve();

@@ -2,6 +2,7 @@
 // reads the other parts, and the keys at which rdb.wasm stops: rare types and encodings, very long
 // strings, and invalid data. All errors therefore come from the host's reader.
 
+import { type BufferPool, MIN_POOLED_BYTES } from "../../base/buffer-pool.ts";
 import { READ_KEY_AT } from "../../base/layouts/rdb.ts";
 import { broken } from "../../rdb/rdb-error.ts";
 import type { RdbInput } from "../../rdb/rdb-input.ts";
@@ -75,6 +76,8 @@ export interface KeyReaderOptions {
   /** Applies only to runs. */
   readonly shift?: ExpiryShift | undefined;
   readonly onField?: ReadOptions<KeyRun>["onField"];
+  /** Lends the buffers of the requests, which the caller returns with BufferPool.finish(). */
+  readonly buffers?: BufferPool;
 }
 
 /** A position between two keys, at which reading can start again. */
@@ -170,11 +173,10 @@ export class KeyReader {
 
   #run(database: number, endsKey: boolean): KeyRun {
     const wasm = this.#wasm;
-    const output = wasm.output.value;
     return {
       is: "keys",
       database,
-      requests: this.#memory.slice(output, output + wasm.outputLength.value),
+      requests: this.#requests(),
       commands: wasm.commandCount.value,
       endsKey,
       expired: wasm.expiredCount.value,
@@ -185,6 +187,14 @@ export class KeyReader {
       plainBytes: wasm.mostBytes.value,
       digests: this.computesDigests ? this.#digests() : undefined,
     };
+  }
+
+  #requests(): Uint8Array {
+    const { output, outputLength } = this.#wasm;
+    const { buffers } = this.#options;
+    const bytes = this.#memory.subarray(output.value, output.value + outputLength.value);
+    if (buffers === undefined || bytes.length < MIN_POOLED_BYTES) return bytes.slice();
+    return buffers.passOn(buffers.copy(bytes));
   }
 
   #digests(): RunDigests {

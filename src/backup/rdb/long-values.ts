@@ -34,7 +34,7 @@ const FEW_GROUP_BYTES = 4 * 1024 * 1024;
 const MAX_CLAIMED_IDS = 500;
 /** The first listpack is restored with the groups if it has at most this size. */
 const FIRST_PACK_BYTES = 64 * 1024;
-export const STRING_PIECE_BYTES = 2 * 1024 * 1024;
+const STRING_PIECE_BYTES = 2 * 1024 * 1024;
 
 /**
  * Like commandsOf(), but divides long values. `isStrict` is true for a strict database. Without

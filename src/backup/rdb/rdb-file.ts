@@ -22,8 +22,10 @@ import { whyNot } from "../../runtime/node/files/named-file.ts";
 import { temporaryVariable } from "../../runtime/node/local-shell.ts";
 import type { ReadableFile } from "./files.ts";
 
-/** Bytes per read. */
+/** The most bytes per read. */
 export const PIECE_BYTES = 1024 * 1024;
+/** The first read at a new position is short, because a reader that skips may need only one key. */
+const FIRST_PIECE_BYTES = 4096;
 const HEAD_BYTES = 16;
 /** Magic bytes of unsupported compression formats, each with the command that decompresses it. */
 const PACKED: readonly (readonly [head: string, advice: string])[] = [
@@ -54,7 +56,12 @@ export class RdbFile implements ReadableFile {
   }
 
   input(start = 0): RdbInput {
-    const pieceAt = (at: number) => this.read(at, Math.min(PIECE_BYTES, this.size - at));
+    let [end, length] = [-1, 0];
+    const pieceAt = (at: number) => {
+      length = at === end ? Math.min(4 * length, PIECE_BYTES) : FIRST_PIECE_BYTES;
+      end = at + length;
+      return this.read(at, Math.min(length, this.size - at));
+    };
     return new RdbInput(this.size, pieceAt, start);
   }
 

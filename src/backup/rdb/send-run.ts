@@ -19,7 +19,7 @@ export interface RunFailure {
 /** Calls `over` once, when all commands have been answered or the connection is lost. */
 export function sendRun(
   client: Client,
-  { requests, commands }: KeyRun,
+  { requests, commands }: Pick<KeyRun, "requests" | "commands">,
   over: (failure: RunFailure | undefined) => void,
 ): void {
   let failure: RunFailure | undefined;

@@ -5,10 +5,13 @@
 // the commands that it receives in order, so a command with an unknown outcome cannot take effect
 // after its repetition.
 
+import { BufferPool } from "../../base/buffer-pool.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { shownKey } from "../../base/shown-key.ts";
+import { SURE_BYTES } from "../../client/request-limits.ts";
+import { encodeRequest } from "../../engine/kernel-driver.ts";
 import type { CommandFailure } from "../../native-snapshot/commands/command-runner.ts";
-import { selecting, word } from "../../native-snapshot/commands/command-words.ts";
+import { selecting, weightOf, word } from "../../native-snapshot/commands/command-words.ts";
 import {
   Pipeline,
   reasonOf,
@@ -25,7 +28,7 @@ import { strictDatabasesOf } from "./fit-memory.ts";
 import type { ImportCheck } from "./import-check.ts";
 import { ImportError, replyCode } from "./import-error.ts";
 import { type KeyBoundary, KeyReader, type KeyRun } from "./key-reader.ts";
-import { dividedCommandsOf, STRING_PIECE_BYTES } from "./long-values.ts";
+import { dividedCommandsOf } from "./long-values.ts";
 import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { UNAVAILABLE } from "./outage.ts";
@@ -35,10 +38,12 @@ import { inSlices } from "./seal-check.ts";
 import { sendRun } from "./send-run.ts";
 
 /**
- * The writer waits for all replies after this many bytes at most, which a failure makes it repeat.
+ * The writer waits for all replies after this many windows at most, which a failure makes it repeat.
  * The node is idle during that wait.
  */
-const MAX_UNCONFIRMED_BYTES = 8 * WINDOW_BYTES;
+const MAX_UNCONFIRMED_WINDOWS = 8;
+/** A strict member reads the next proposal while one waits for its log, so both must be in flight. */
+const STRICT_WINDOW_BYTES = 2 * WINDOW_BYTES;
 const READ_DIGESTS = [word("MDIGEST")];
 
 /**
@@ -51,10 +56,7 @@ export async function writeKeys(
   placement = onOneNode(first),
   checks: readonly ImportCheck[] = [],
 ): Promise<bigint> {
-  const { streamTypes, longest } = checked.contents;
-  const mayDivide = streamTypes.size > 0 || longest.bytes > STRING_PIECE_BYTES;
-  const isStrict = mayDivide ? await strictDatabasesOf(first) : () => false;
-  return new KeyWriter(checked, placement, isStrict, checks).run();
+  return new KeyWriter(checked, placement, await strictDatabasesOf(first), checks).run();
 }
 
 /** How far an import has come. */
@@ -74,6 +76,8 @@ class KeyWriter {
   readonly #isStrict: (database: number) => boolean;
   readonly #checks: readonly ImportCheck[];
   readonly #reader: KeyReader;
+  /** The buffers of the runs. Allocating each would cause frequent full garbage collections. */
+  readonly #buffers = new BufferPool({ maxFreeBytes: 2 * STRICT_WINDOW_BYTES, afterIdle() {} });
   readonly #slice = new TimeSlice();
   #batches: readonly Batch[] = [];
   #sent: Mark = { keys: 0, read: 0, sealSum: 0n };
@@ -91,7 +95,8 @@ class KeyWriter {
     this.#checked = checked;
     this.#placement = placement;
     this.#isStrict = isStrict;
-    this.#reader = new KeyReader(file, { module, now, yieldsEachKey: placement.nodes.length > 1 });
+    const yieldsEachKey = placement.nodes.length > 1;
+    this.#reader = new KeyReader(file, { module, now, yieldsEachKey, buffers: this.#buffers });
     this.#checks = checks;
     this.#reader.computesDigests = checks.length > 0;
   }
@@ -133,7 +138,7 @@ class KeyWriter {
   async #writeRun(run: KeyRun): Promise<boolean> {
     const batch = this.#batches[0]!;
     if (run.commands > 0 && !(await this.#select(batch, run.database))) return false;
-    batch.writeRun(run);
+    batch.writeRun(run, () => this.#buffers.finish(run.requests));
     if (run.digests !== undefined) batch.readBack?.addRun(run.digests, this.#sent.boundary);
     this.#pass(batch, run.database, run.keys, run.keys + run.expired, run.digests?.sealSum);
     return !batch.isFull || this.#makeRoom(batch);
@@ -197,7 +202,7 @@ class KeyWriter {
     if (batch.database === database) return true;
     const isFirst = batch.database === undefined;
     batch.requestDigests();
-    batch.select(database);
+    batch.select(database, this.#isStrict(database));
     await batch.settled();
     // The first SELECT of a shard does not wait for the batches of the other shards.
     return (isFirst && batch.failure === undefined) || this.#confirm();
@@ -280,22 +285,33 @@ class Batch extends Pipeline<KeyFailure> {
     return unconfirmedBytes >= this.#maxUnconfirmedBytes || this.failure !== undefined;
   }
 
-  select(database: number): void {
+  select(database: number, isStrict: boolean): void {
     this.database = database;
+    this.windowBytes = isStrict ? STRICT_WINDOW_BYTES : WINDOW_BYTES;
     this.node.sent++;
     this.send(selecting(database));
   }
 
   write(command: Command): void {
+    // The client parses the reply to send(), and with it all replies that arrive in the same chunk.
+    if (weightOf(command) <= SURE_BYTES) {
+      this.writeRun({ requests: encodeRequest(command), commands: 1 });
+      return;
+    }
     this.node.sent++;
     this.node.writes++;
     this.send(command);
   }
 
-  writeRun(run: KeyRun): void {
+  /** Calls `succeeded` when the node has run all commands without an error. */
+  writeRun(run: Pick<KeyRun, "requests" | "commands">, succeeded?: () => void): void {
     this.node.sent += run.commands;
     this.node.writes += run.commands;
-    sendRun(this.node.client, run, this.track(run.requests.length));
+    const over = this.track(run.requests.length);
+    sendRun(this.node.client, run, (failure) => {
+      if (failure === undefined) succeeded?.();
+      over(failure);
+    });
   }
 
   /** Reads back the keys that have been sent completely. */
@@ -309,7 +325,8 @@ class Batch extends Pipeline<KeyFailure> {
   /** Records that all commands so far have succeeded. */
   confirm(): void {
     if (this.mustConfirm) {
-      this.#maxUnconfirmedBytes = Math.min(2 * this.#maxUnconfirmedBytes, MAX_UNCONFIRMED_BYTES);
+      const limitBytes = MAX_UNCONFIRMED_WINDOWS * this.windowBytes;
+      this.#maxUnconfirmedBytes = Math.min(2 * this.#maxUnconfirmedBytes, limitBytes);
     }
     this.#confirmedBytes = this.sentBytes;
   }

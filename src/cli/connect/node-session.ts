@@ -3,6 +3,7 @@
 
 import { isIP } from "node:net";
 import { RingletError } from "../../base/errors.ts";
+import { GrowingBytes } from "../../base/growing-bytes.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import { infoFieldsOf } from "../../base/info-fields.ts";
 import { decodeUtf8 } from "../../base/utf8.ts";
@@ -48,6 +49,15 @@ class OperatorClient extends StreamClient {
   /** These two are described at `Client` in node-connection.ts. */
   filter: ((bytes: Uint8Array) => Uint8Array) | undefined;
   receivedBytes = 0;
+  readonly #joined = new GrowingBytes();
+
+  /** Reuses one buffer, because an import would otherwise allocate one for each write. */
+  protected override join(requests: readonly Uint8Array[]): Uint8Array {
+    if (requests.length === 1) return requests[0]!;
+    this.#joined.length = 0;
+    for (const request of requests) this.#joined.add(request);
+    return this.#joined.taken;
+  }
 
   override closed(error?: Error): void {
     if (this.successor === undefined) super.closed(error);

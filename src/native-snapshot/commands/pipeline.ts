@@ -28,7 +28,7 @@ export type SendError = string | RingletError;
 export const reasonOf = (error: SendError): string =>
   typeof error === "string" ? error : error.message;
 
-/** A pipeline is full when this many bytes of commands are in flight. */
+/** By default, a pipeline is full when this many bytes of commands are in flight. */
 export const WINDOW_BYTES = 1024 * 1024;
 
 /** A pipeline never sends a command twice. Only one caller at a time may wait for it. */
@@ -38,6 +38,7 @@ export abstract class Pipeline<Failure> {
   protected readonly connection: CommandConnection;
   /** The total size of all commands that have been sent. */
   protected sentBytes = 0;
+  protected windowBytes = WINDOW_BYTES;
   #waiting = 0;
   #waitingBytes = 0;
   #onReply: (() => void) | undefined;
@@ -48,7 +49,7 @@ export abstract class Pipeline<Failure> {
 
   /** True if the caller must await halfSettled() and check `failure` before it sends more. */
   get isFull(): boolean {
-    return this.#waitingBytes >= WINDOW_BYTES || this.failure !== undefined;
+    return this.#waitingBytes >= this.windowBytes || this.failure !== undefined;
   }
 
   /**
@@ -94,7 +95,7 @@ export abstract class Pipeline<Failure> {
 
   /** Waits for about half of the replies, so that the node has work until further commands arrive. */
   halfSettled(): Promise<void> {
-    return this.#until(() => this.#waitingBytes <= WINDOW_BYTES / 2);
+    return this.#until(() => this.#waitingBytes <= this.windowBytes / 2);
   }
 
   /** Returns the failure that an error causes, or undefined if the error is harmless. */

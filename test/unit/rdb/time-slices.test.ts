@@ -54,7 +54,8 @@ it.each([
       answer({ type: "null" });
     };
     const client = { send, sendWritten: (bytes, { answered }) => send(bytes, answered) };
-    return writeKeys(checked, { client, progress: { count() {} }, outages: { end() {} } });
+    const node = { client, progress: { count() {} }, outages: { end() {} }, setting: () => "" };
+    return writeKeys(checked, node);
   };
   expect(await longestTurn(write)).toBeLessThan(20);
 });
