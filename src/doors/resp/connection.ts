@@ -267,7 +267,7 @@ export class RespConnection
    * True while a large proposal waits for the Raft log, unless the input of other clients keeps the
    * log busy. Many clients with longer proposals could exceed --group-max-waiting.
    */
-  get #readsAhead(): boolean {
+  #readsAhead(): boolean {
     if (!this.isWaiting || !this.isRunning || this.#waitsOnHost) return false;
     return this.#door.memory.inputBytes - this.inputMemoryBytes < NEXT_PROPOSAL.enoughBytes;
   }
@@ -286,7 +286,7 @@ export class RespConnection
       this.#single[0] = EMPTY;
       return;
     }
-    if (this.#readsAhead) {
+    if (this.#readsAhead()) {
       pending.push(bytes, NEXT_PROPOSAL.blockBytes);
       this.pauseWhileWaiting(pending.bytes, NEXT_PROPOSAL.enoughBytes);
       return;
@@ -936,7 +936,7 @@ export class RespConnection
       this.awaitAnswer();
       next();
     }
-    if (this.#readsAhead) this.pauseWhileWaiting(this.#pending.bytes, NEXT_PROPOSAL.enoughBytes);
+    if (this.#readsAhead()) this.pauseWhileWaiting(this.#pending.bytes, NEXT_PROPOSAL.enoughBytes);
     if (this.waiting) return;
     this.resumeReading();
     if (this.#ended) this.#endAfterReplies();
