@@ -89,7 +89,8 @@ export const bgrewriteaof: SessionCommand = {
   scope: "all",
   arity: 1,
   complexity: "O(1)",
-  summary: "Rewrites the data files in the background, dropping obsolete entries. Requires --data.",
+  summary:
+    "Rewrites the data files in the background, dropping obsolete entries. Requires a data directory.",
   run({ host, reply }) {
     // A failure appears in the log and in INFO, and leaves the old files in place.
     requireDisk(host)
