@@ -15,6 +15,7 @@ import { cannotServe } from "./cannot-serve.ts";
 import { allowHeapGrowth } from "./heap-growth.ts";
 import { openLog } from "./log.ts";
 import { warnOfOpenListeners } from "./open-listeners.ts";
+import { scheduleOptimizingCompiler } from "./optimizing-compiler.ts";
 import { print } from "./output.ts";
 import { readyLine } from "./ready-line.ts";
 import type { ServeOptions } from "./serve-options.ts";
@@ -34,9 +35,11 @@ export async function serveInstance(options: ServeOptions): Promise<number> {
   const instance = await start(options, log).catch((error) => {
     throw cannotServe(error, options);
   });
+  const isHome = options.autopilot?.discover === undefined;
   allowHeapGrowth();
+  scheduleOptimizingCompiler(isHome ? "standalone" : "member");
   warnOfOpenListeners(options, log);
-  const mode = options.autopilot?.discover === undefined ? "home in a bucket" : "autopilot";
+  const mode = isHome ? "home in a bucket" : "autopilot";
   instance.ready().then(
     () => print(readyLine(instance, options, { store: `${mode} (${instance.status().role})` })),
     () => {},

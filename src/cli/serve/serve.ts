@@ -22,7 +22,7 @@ import { allowHeapGrowth } from "./heap-growth.ts";
 import { leaveFirst } from "./leave-first.ts";
 import { openLog } from "./log.ts";
 import { warnOfOpenListeners } from "./open-listeners.ts";
-import { delayOptimizingCompiler } from "./optimizing-compiler.ts";
+import { scheduleOptimizingCompiler } from "./optimizing-compiler.ts";
 import { print } from "./output.ts";
 import { readyLine } from "./ready-line.ts";
 import { Reload } from "./reload.ts";
@@ -220,8 +220,9 @@ export async function start(
       supervised,
       true,
     );
-    if (node.served.node.ring === undefined) delayOptimizingCompiler();
-    else allowHeapGrowth();
+    const isMember = node.served.node.ring !== undefined;
+    if (isMember) allowHeapGrowth();
+    scheduleOptimizingCompiler(isMember ? "member" : "standalone");
     return node;
   } catch (error) {
     throw cannotServe(error, supervised ? undefined : options);

@@ -64,13 +64,13 @@ export async function serveHere(options: ServeInProcessOptions = {}): Promise<Se
 export async function startWith(options: ServeOptions, log: Logger): Promise<Node> {
   if (options.autopilot || options.settings.members) throw new Error("use a real process");
   const cluster = await completed(options.cluster, log);
-  // The flag stops a ring member from tuning the garbage collector of the test's process.
-  const flag = "--heap-growing-percent=0";
-  process.execArgv.push(flag);
+  // The flags stop a server from tuning the garbage collector and the compiler of the test's process.
+  const flags = ["--heap-growing-percent=0", "--invocation-count-for-turbofan=0"];
+  process.execArgv.push(...flags);
   try {
     return await start(options, cluster, log, () => log.error("SHUTDOWN needs a real process."));
   } finally {
-    process.execArgv.splice(process.execArgv.lastIndexOf(flag), 1);
+    for (const flag of flags) process.execArgv.splice(process.execArgv.lastIndexOf(flag), 1);
   }
 }
 

@@ -1,7 +1,7 @@
-// Tests when a server delays V8's last compiler tier.
+// Tests on which runtimes a server sets the threshold of V8's last compiler tier.
 import v8 from "node:v8";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { delayOptimizingCompiler } from "../../../src/cli/serve/optimizing-compiler.ts";
+import { scheduleOptimizingCompiler } from "../../../src/cli/serve/optimizing-compiler.ts";
 
 const DELAYED = [["--invocation-count-for-turbofan=40000"]];
 
@@ -16,7 +16,7 @@ it.each([
   const setFlags = vi.spyOn(v8, "setFlagsFromString").mockImplementation(() => {});
   vi.stubGlobal("process", { ...process, versions, execArgv });
   onTestFinished(() => void vi.unstubAllGlobals());
-  delayOptimizingCompiler();
+  scheduleOptimizingCompiler("standalone");
   vi.unstubAllGlobals();
   expect(setFlags.mock.calls).toEqual(calls);
 });
