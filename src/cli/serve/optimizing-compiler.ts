@@ -11,7 +11,7 @@ const INVOCATIONS = {
   standalone: 40_000,
   /**
    * A write passes hundreds of short functions, which take a quarter less time once TurboFan has
-   * inlined them. Compiling them takes about a second of processor time in the background.
+   * inlined them. They are compiled in the background during the first seconds of load.
    */
   member: 2000,
 } as const;
