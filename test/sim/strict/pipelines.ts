@@ -16,6 +16,8 @@ const UNKNOWN = /unknown|is lost/;
 /** A command on a journal: a write if it has a token, and otherwise a read. */
 interface Access {
   readonly journal: string;
+  /** The journals that apply instead if an earlier transaction with an unknown outcome has run SELECT. */
+  readonly alternatives: readonly string[];
   readonly token: string | undefined;
   /** The length of the journal after the command. */
   outcome: number | "unknown" | "not run";
@@ -108,6 +110,8 @@ export class Pipelines {
     hasEnded: boolean,
   ): Access[][] {
     let selected = 0;
+    /** The databases of the transactions with an unknown outcome since the last certain reply. */
+    let uncertain: number[] = [];
     let at = 0;
     return steps.map((step) => {
       at += step.length === 1 ? 1 : step.length + 2;
@@ -117,15 +121,21 @@ export class Pipelines {
       // The lengths that APPEND and GET return are in the first lines of their replies.
       const lines = [...(reply ?? "").matchAll(/^(?:[:$](-?\d+)|\+OK)\r$/gm)];
       let database = selected;
+      if (!mayHaveRun) uncertain = [];
+      let others = uncertain;
       const accesses = step.flatMap((command, index): Access[] => {
         if ("select" in command) {
           database = command.select;
+          others = [];
           return [];
         }
         const length = Math.max(0, Number(lines[index]?.[1]));
         const outcome = !hasFailed ? length : mayHaveRun ? "unknown" : "not run";
-        return [{ journal: `${database} ${key}`, token: command.token, outcome }];
+        const alternatives = others.map((other) => `${other} ${key}`);
+        return [{ journal: `${database} ${key}`, alternatives, token: command.token, outcome }];
       });
+      if (mayHaveRun && step.some((command) => "select" in command))
+        uncertain = [...uncertain, database];
       if (!hasFailed || reply === undefined) selected = database;
       else if (step.length === 1 && database !== selected) this.#problems.push("a SELECT failed");
       return accesses;
@@ -142,7 +152,9 @@ export class Pipelines {
     const report = (problem: string) => void this.#problems.push(problem);
     const applied = new Set<boolean>();
     const touched = new Set<string>();
-    for (const { journal, token, outcome } of step) {
+    for (const { journal: expected, alternatives, token, outcome } of step) {
+      const hasToken = (one: string) => token !== undefined && journals.get(one)!.includes(token);
+      const journal = alternatives.find(hasToken) ?? expected;
       const name = `${token ?? "a read"} in ${journal}`;
       let start = typeof outcome === "number" ? outcome : -1;
       if (token !== undefined) {
