@@ -81,6 +81,21 @@ describe("COMMAND", () => {
     );
   });
 
+  it.each([
+    ["mset", ["OW from 1 to -1"]],
+    ["bitop", ["OW from 2 to 0", "RO from 3 to -1"]],
+    ["copy", ["RO from 1 to 0", "OW from 2 to 0"]],
+    ["zunionstore", ["OW from 1 to 0", "RO unknown"]],
+    ["eval", ["RW unknown"]],
+    ["ping", []],
+  ])("INFO %s has a key specification for each kind of key", (name, expected) => {
+    const [info] = new TestNode().connect().run("COMMAND", "INFO", name);
+    const specs = info[8].map(([, [access], , [, type, , begin], , [, , , keys]]) =>
+      type === "unknown" ? `${access} unknown` : `${access} from ${begin[1]} to ${keys[1]}`,
+    );
+    expect(specs).toEqual(expected);
+  });
+
   it("INFO includes a command's subcommands", () => {
     const client = new TestNode().connect();
     for (const name of ["config", "object"]) {

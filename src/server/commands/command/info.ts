@@ -3,11 +3,11 @@
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import type { CommandRow } from "../../../engine/command-table.ts";
 import { categoriesOf } from "../../../engine/permissions/categories.ts";
-import { keyFlagsOf } from "../../../engine/permissions/key-flags.ts";
 import { toldFlags } from "../../../store/command.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { cachedDescription } from "./cached-description.ts";
 import { COMMAND, offeredRow, offeredRows } from "./family.ts";
+import { writeKeySpecs } from "./key-specs.ts";
 
 /** The commands whose replies have no defined order, which Redis reports as a tip. */
 const UNORDERED = /^(?:command|keys|h(?:getall|keys|vals)|s(?:diff|inter|members|union))$/;
@@ -73,39 +73,6 @@ function writeInfo(row: CommandRow, reply: RespWriter): void {
 function writeNames(names: readonly string[], reply: RespWriter): void {
   reply.set(names.length);
   for (const name of names) reply.simple(name);
-}
-
-function writeKeySpecs(row: CommandRow, reply: RespWriter): void {
-  const { first, last, step } = row.facts.keys;
-  if (first === 0) {
-    reply.set(0);
-    return;
-  }
-  reply.set(1);
-  reply.map(3);
-  reply.bulk("flags");
-  writeNames(keyFlagsOf(row, 0), reply);
-  reply.bulk("begin_search");
-  reply.map(2);
-  reply.bulk("type");
-  reply.bulk("index");
-  reply.bulk("spec");
-  reply.map(1);
-  reply.bulk("index");
-  reply.integer(first);
-  reply.bulk("find_keys");
-  reply.map(2);
-  reply.bulk("type");
-  reply.bulk("range");
-  reply.bulk("spec");
-  reply.map(3);
-  reply.bulk("lastkey");
-  // The last key is relative to the first key or, if negative, to the end.
-  reply.integer(last < 0 ? last : last - first);
-  reply.bulk("keystep");
-  reply.integer(step);
-  reply.bulk("limit");
-  reply.integer(0);
 }
 
 function writeSubcommands(row: CommandRow, reply: RespWriter): void {
