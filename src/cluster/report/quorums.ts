@@ -48,6 +48,8 @@ export interface Fault {
   readonly isOfMemory?: true;
   /** Set if the member serves no clients, but still stores data. Its copy then counts. */
   readonly isOfClients?: true;
+  /** Set if the member's disk has stopped completing syncs. */
+  readonly isOfSyncs?: true;
 }
 
 export const responds = (fault: Fault | undefined): boolean =>
@@ -56,6 +58,7 @@ export const responds = (fault: Fault | undefined): boolean =>
 const failed = (text: string): Fault => ({ kind: "failed", text });
 const absent = (text: string): Fault => ({ kind: "absent", text });
 const OUT_OF_MEMORY: Fault = { ...failed("is out of memory"), isOfMemory: true };
+const HUNG_DISK: Fault = { ...failed("has a disk that does not respond"), isOfSyncs: true };
 const NOT_READY: Fault = { kind: "slow", text: "is not ready" };
 const ONLY_NOT_READY: Fault = { ...NOT_READY, isOfClients: true };
 const BEHIND: Fault = { kind: "behind", text: "is catching up" };
@@ -148,7 +151,7 @@ function faultOf(view: SeenMember): Fault | undefined {
     return absent(view.state === "down" ? "is down" : "is not responding");
   }
   if (view.condition?.hasDiskFailure) return failed("cannot write to its disk");
-  if (view.condition?.hasHungDisk) return failed("has a disk that does not respond");
+  if (view.condition?.hasHungDisk) return HUNG_DISK;
   if (view.refuses !== undefined) return failed("has a backend that refuses commands");
   // Such a member serves no clients, but may still store and vote.
   if (view.condition?.hasSteppedAside) return view.isSlow ? NOT_READY : ONLY_NOT_READY;

@@ -103,11 +103,15 @@ export function canStoreAt(ring: StoringRing, replicas: readonly Member[]): bool
 }
 
 /** Returns true if a majority of a quorum responds without the machines of the `failed` members. */
-function storesWithout({ participants, needed }: Quorum, failed: readonly SeenMember[]): boolean {
+function storesWithout(quorum: Quorum, failed: readonly SeenMember[]): boolean {
+  const { participants, needed, datacenter } = quorum;
   // Replicas on loopback are separate servers that stand for machines, each with its own readiness.
   const machines = failed.map(machineOf).filter((machine) => !isLoopback(machine));
+  // A ring's replica with a hung disk acknowledges writes. If they waited for a sync, it would be silent.
+  const stores = (fault: Fault | undefined) =>
+    responds(fault) || (datacenter !== undefined && fault?.isOfSyncs === true);
   const storing = participants.filter(
-    ({ machine, fault }) => !machines.includes(machine) && responds(fault),
+    ({ machine, fault }) => !machines.includes(machine) && stores(fault),
   );
   return storing.length >= Math.max(needed, majority(participants.length));
 }

@@ -4,6 +4,7 @@ import { reportReadiness } from "../../../../src/doors/admin-http/readiness.ts";
 import { watchVerdict } from "../../../../src/doors/stepping-aside/member-verdict.ts";
 import type { NodePlace, SimNode } from "../../../../src/sim/cluster.ts";
 import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
+import { DiskMeter } from "../../../../src/store/disk/disk-meter.ts";
 import type { SimulatedRing } from "../../ring/simulated-ring.ts";
 import { leadersFirst, type Mode, RawClient, startCluster } from "../watch/watched-cluster.ts";
 
@@ -18,6 +19,15 @@ export const whyNotReady = ({ served }: SimNode): string | undefined =>
 /** Fills the disk of a member, so that deleting its own files frees no space either. */
 export function fillDisk({ disk }: SimNode): void {
   disk!.maxBytes = 0;
+}
+
+/** Stops the syncs of a member's disk. A simulated disk has no meter, so this also adds one. */
+export function hangDisk(node: SimNode): void {
+  const { persisted, runtime } = node.served!.node;
+  const meter = new DiskMeter(runtime);
+  meter.file("changes").beginSync();
+  Object.assign(persisted!.disk, { meter });
+  node.disk!.delayMs = 600_000;
 }
 
 export class Scene {

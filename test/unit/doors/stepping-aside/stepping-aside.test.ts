@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { totalOf } from "../../../../src/doors/metrics/totals.ts";
 import { breadth } from "../../../breadth.ts";
 import { bothWays, FAULTS } from "./faults.ts";
-import { fillDisk, isAside, Scene, whyNotReady } from "./scene.ts";
+import { fillDisk, hangDisk, isAside, Scene, whyNotReady } from "./scene.ts";
 
 const DC_ONE = { readConsistency: "dc_one", writeConsistency: "dc_one" } as const;
 
@@ -98,6 +98,26 @@ it("a ring member with a full disk steps aside although it cannot reach one of t
   expect(await scene.run(3000, victim)).toMatch(/^a+$/);
   expect([subscriber.isClosed, scene.steppedAside]).toEqual([true, new Set([victim])]);
 });
+
+it.each([
+  ["everysec", "is not ready, because the others acknowledge writes", "has a disk", /^[au]+$/],
+  ["always", "stays ready, because no member can complete a write", "is down", /^r+$/],
+] as const)(
+  "with --fsync %s and another member's disk hung, a ring member with a full disk %s",
+  async (fsync, _, finding, states) => {
+    const scene = await Scene.start("ring", { fsync, diskReserveBytes: 65_536 });
+    const [sound, hung, victim] = scene.nodes;
+    await scene.write(scene.nodes, 20_000);
+    hangDisk(hung);
+    await scene.run(10_000, victim);
+    expect(sound.served!.clusterHealth!().summary).toContain(finding);
+    fillDisk(victim);
+    await scene.connect(victim, `SET other ${"v".repeat(20_000)}`);
+    await scene.run(8000, victim);
+    expect(victim.served!.ring!.writeRefusal).toBeDefined();
+    expect(await scene.run(3000, victim)).toMatch(states);
+  },
+);
 
 it("a member without a leader closes its subscribers even if no report reaches it", async () => {
   const scene = await Scene.start("strict", {}, { older: [0, 1] });
