@@ -29,8 +29,8 @@ export interface KeyTeller {
     database: number,
     told: ToldKeys,
   ): Uint8Array | undefined | Promise<Uint8Array | undefined>;
-  /** Returns the requested keys that are missing. Undefined if only a read of each key can tell. */
-  missing?(request: MissingRequest): readonly Uint8Array[];
+  /** Returns the requested keys that are missing, or have another type. */
+  missing(request: MissingRequest): readonly Uint8Array[] | Promise<readonly Uint8Array[]>;
 }
 
 /**
@@ -99,7 +99,7 @@ export async function tell(
       return new FieldWriter().list(key === undefined ? [] : [key]).done();
     }
     case "missing":
-      return new FieldWriter().list(keys.missing?.(request) ?? request.keys).done();
+      return new FieldWriter().list(await keys.missing(request)).done();
   }
 }
 

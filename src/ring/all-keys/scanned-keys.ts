@@ -1,11 +1,11 @@
-// Counts, scans and samples the keys of a Redis server using SCAN and DBSIZE. The server is the
+// Counts, scans and samples the keys of a Redis server using SCAN, DBSIZE and TYPE. The server is the
 // backend of this node or of a Dynomite node.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { contentOf, integerOf, isError, itemsOf } from "../../engine/encoded-replies.ts";
 import type { ToldKeys } from "./assigned-keys.ts";
-import type { ScanRequest, ScanStep } from "./gather-request.ts";
+import type { MissingRequest, ScanRequest, ScanStep } from "./gather-request.ts";
 import type { KeyTeller } from "./gather-server.ts";
 
 export interface ScannedKeysParts {
@@ -18,6 +18,8 @@ export interface ScannedKeysParts {
 
 /** The COUNT argument of SCAN when counting or sampling keys. */
 const STEP_KEYS = "1000";
+/** The number of keys whose types are requested at a time. */
+const TYPES_AT_ONCE = 500;
 const MAX_CURSOR = 0xffff_ffff;
 
 export class ScannedKeys implements KeyTeller {
@@ -58,6 +60,19 @@ export class ScannedKeys implements KeyTeller {
       if (hasWrapped) return undefined;
       hasWrapped = true;
     }
+  }
+
+  async missing({ keys, type }: MissingRequest): Promise<readonly Uint8Array[]> {
+    const missing: Uint8Array[] = [];
+    for (let at = 0; at < keys.length; at += TYPES_AT_ONCE) {
+      const some = keys.slice(at, at + TYPES_AT_ONCE);
+      const replies = await Promise.all(some.map((key) => this.#ask(["TYPE", key])));
+      for (const [index, reply] of replies.entries()) {
+        const found = latin1(reply, 1, reply.length - 3);
+        if (found === "none" || found !== (type ?? found)) missing.push(some[index]!);
+      }
+    }
+    return missing;
   }
 
   async #scan(

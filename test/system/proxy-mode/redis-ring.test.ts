@@ -56,6 +56,21 @@ it("replicates writes of every type to all three backends", async (context) => {
   expect(contents).not.toHaveProperty("list");
 });
 
+it("scans each key once at a quorum, and misses none that one backend lacks", async (context) => {
+  const { members, servers } = await startRingInProcess(context, "dc_quorum");
+  const client = clientOf(members[0]!);
+  const keys = Array.from({ length: 30 }, (_, i) => `key:${i}`).sort();
+  await Promise.all(keys.map((key) => client.set(key, "v")));
+  await client.sadd("set", "member");
+  await becomeEqual(servers);
+  const scan = async (options: object) =>
+    (await client.scanStream({ count: 7, ...options }).toArray()).flat().sort();
+  expect(await scan({})).toEqual([...keys, "set"]);
+  expect(await scan({ type: "set" })).toEqual(["set"]);
+  await clientOf(servers[0]!).flushall();
+  expect([...new Set(await scan({}))]).toEqual([...keys, "set"]);
+});
+
 it("refuses unsupported commands without any effect", async (context) => {
   const { ring, servers } = await startRingInProcess(context, "dc_quorum");
   const replies = await ring.send(
