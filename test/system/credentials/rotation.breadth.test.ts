@@ -21,7 +21,8 @@ const STEPS = [
 const MODES = {
   ring: (all, data) => ["--peers", all, "--data", data, "--strict", "no"],
   strict: (all, data) => ["--peers", all, "--data", data, "--strict", "all"],
-  members: (all, data) => ["--peers", all, "--data", data, "--members", "2", "--strict", "no"],
+  // The previous release refuses --strict no together with --members.
+  members: (all, data) => ["--peers", all, "--data", data, "--members", "2"],
   autopilot: (all) => ["--discover", all, "--bootstrap", "3", "--strict", "all"],
   home: (_, data) => ["--bucket", pathToFileURL(join(data, "..", "home")).href],
 } satisfies Record<string, (hosts: string, data: string) => string[]>;
