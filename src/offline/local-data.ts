@@ -95,9 +95,11 @@ export class LocalData {
     return replies;
   }
 
-  /** Rolls back the stored writes in the view, after the store has been lost. */
-  dropStored(): void {
-    for (const position of [...this.#stored.keys()]) this.#writeChanged(position, undefined);
+  /** Rolls back the stored writes in the view after the store is lost. Returns their positions. */
+  dropStored(): number[] {
+    const positions = [...this.#stored.keys()];
+    for (const position of positions) this.#writeChanged(position, undefined);
+    return positions;
   }
 
   #run(command: PageCommand): Reply {

@@ -344,6 +344,7 @@ class Page {
     if (this.#state === "closed") return;
     const { ledger, view } = this.#data;
     if (!ledger.hasPrefixes(this.#prefixes)) this.#fail(otherPrefixes());
+    this.#rejectDeletedWrites();
     this.#tabs!.sendWrites();
     const keys = view.takeChanged();
     if (keys.size !== 0) this.#live.changed(keys);
@@ -432,11 +433,18 @@ class Page {
     this.#become("failed", error);
     callEach(this.#waiting, error);
     if (error.code !== "STORE_DELETED") return;
-    this.#data.dropStored();
-    for (const [position, { commands }] of this.#data.ledger.writes) {
+    this.#rejectDeletedWrites();
+    this.#scheduleReport();
+  }
+
+  /** A transaction can end after the notice of the deletion, so each report calls this again. */
+  #rejectDeletedWrites(): void {
+    const error = this.#error;
+    if (this.#state !== "failed" || error?.code !== "STORE_DELETED") return;
+    for (const position of this.#data.dropStored()) {
+      const { commands } = this.#data.ledger.writes.get(position)!;
       this.#reject(position, { commands, error, succeeded: 0 });
     }
-    this.#scheduleReport();
   }
 
   close(): Promise<void> {

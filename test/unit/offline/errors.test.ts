@@ -215,6 +215,26 @@ describe("the store", () => {
     },
   );
 
+  it("reports a write whose commit ends after the notice of the deletion", async () => {
+    const stage = new Stage();
+    let lateCommits = 0;
+    // The browser draws the order of the notice and the end of the commit.
+    for (let round = 0; round < 8; round++) {
+      const browser = stage.browser();
+      await stage.goOffline(browser);
+      const { page } = await stage.open(browser);
+      const before = browser.records;
+      const stored = page.set("a:key", 1).then(() => page.state);
+      await stage.until(() => browser.records !== before);
+      browser.deleteStore();
+      if ((await stage.run(stored)) === "failed") lateCommits++;
+      await stage.until(() => page.state === "failed");
+      expect(summary(page.rejected)).toEqual(["STORE_DELETED SET a:key 1"]);
+      expect([page.pending, read(page, "DBSIZE")]).toEqual([0, 0]);
+    }
+    expect(lateCommits).toBeGreaterThan(0);
+  });
+
   it.each([0, 2])(
     "that was deleted with %d pending writes is noticed by the next page",
     async (count) => {
