@@ -148,6 +148,7 @@ const BROKEN: Record<
     to: "flags | (proposal.database << 8), end - start",
   },
   "a pipeline that was sent is reported as not run": {
+    seed: 1006,
     hasPipelines: true,
     file: "strict/clients/framed-runs.ts",
     from: "proposals.failureFor(client, error, count);",

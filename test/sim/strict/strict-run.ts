@@ -15,7 +15,7 @@ import { ComingAndGoing } from "../../../src/sim/group/coming-and-going.ts";
 import { type GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import { type Operation, whyNotLinearizable } from "../../../src/sim/group/linearizable.ts";
 import type { SimProcess } from "../../../src/sim/process.ts";
-import type { Random } from "../../../src/sim/random.ts";
+import { Random } from "../../../src/sim/random.ts";
 import type { FsyncMode } from "../../../src/store/disk/persisted-table.ts";
 import { Elements } from "../../../src/store/elements.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
@@ -151,6 +151,8 @@ class StrictRun {
     this.#requests = options.isWide === true ? { ...usual, ...WIDE } : usual;
     if (stepsClocks) this.#requests = withoutExpiringLock(this.#requests);
     for (const key of Object.keys(this.#requests)) this.#operations.set(key, []);
+    // Most faults outlast the shorter timeout, so that pipelines also fail after they were sent.
+    const timeouts = options.hasPipelines ? [400, 1500] : [1500];
     this.#group = new GroupWorld({
       seed,
       nodes: 3,
@@ -161,7 +163,7 @@ class StrictRun {
       settings: {
         groupHeartbeatMs: 50,
         groupElectionMs: 300,
-        requestTimeoutMs: 1500,
+        requestTimeoutMs: new Random(`timeout ${seed}`).pick(timeouts),
         strictClock: stepsClocks ? "step" : "slew",
         ...(options.isCache && { maxMemoryPolicy: "allkeys-lru" }),
       },
