@@ -33,12 +33,14 @@ it("a standalone node has one shard, which its directory remembers", async () =>
   expect(await slotsAt(first)).toEqual([{ from: 0, to: 16383, ports: [first.port] }]);
   await first.send(["SET", "a", 1]);
   await first.stop();
-  await expect(start(...data)).rejects.toThrow(/not accessible without --strict/);
-  const again = await start("--strict", "all", ...data);
-  expect(await asClusterClient(again, ["GET", "a"], ["MSET", "a", 1, "b", 2])).toEqual([
-    "$1\r\n1\r\n",
-    expect.stringMatching(/^-CROSSSLOT/),
-  ]);
+  for (const flags of [[], ["--strict", "all"]]) {
+    const again = await start(...flags, ...data);
+    expect(await asClusterClient(again, ["GET", "a"], ["MSET", "a", 1, "b", 2])).toEqual([
+      "$1\r\n1\r\n",
+      expect.stringMatching(/^-CROSSSLOT/),
+    ]);
+    await again.stop();
+  }
 });
 
 it("a directory with strict databases cannot get shards later", async () => {
