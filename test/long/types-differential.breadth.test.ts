@@ -135,7 +135,7 @@ for (const { name, path, advice, families, isLeftOut, ...usual } of SERVERS) {
         ring = await InProcessRing.start(places(racks, perRack), () => ({
           readConsistency: "dc_quorum",
           writeConsistency: "dc_quorum",
-          maxBulkBytes: MAX_BULK_BYTES,
+          protoMaxBulkLen: MAX_BULK_BYTES,
         }));
         clients = await Promise.all(
           ring.indexes.map((i) => RawClient.connect({ ...ring.node(i).address, noDelay: true })),
