@@ -82,10 +82,13 @@ export async function serve(options: ServeOptions): Promise<number> {
   await drain(node, log);
   const hasSaveFailed = (await node.served.saveAtStop(options.savesAtStop)) === false;
   if (hasLeft) await keeper?.letGo();
-  await node.close().catch((error) => {
-    if (error?.code !== "BUCKET_UNSAVED") throw error;
+  try {
+    await node.close();
+  } catch (error) {
+    if (!(error instanceof RingletError)) throw error;
     log.error(error.message, { code: error.code });
-  });
+    return FAILED;
+  }
   if ((await node.closed) !== undefined || hasSaveFailed) return FAILED;
   log.info("Stopped.");
   return 0;
@@ -103,7 +106,7 @@ export async function drain(node: Node, log: Logger): Promise<void> {
 
 export const DRAINING =
   "Draining: new clients are refused, and commands that have arrived are answered.";
-/** The exit code after a kernel trap, or if a home or the RDB file lacks the last writes. */
+/** The exit code after a kernel trap, or if the stop could not store the last writes. */
 const FAILED = 1;
 const STOPPED = "stopped";
 const LEFT = "it has left the cluster";

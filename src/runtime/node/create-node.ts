@@ -597,7 +597,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     );
   } catch (error) {
     await firstStart?.abandon();
-    await close();
+    // Closing can fail for the same cause, and must not hide the first error.
+    await close().catch(() => {});
     throw traps.failure ?? error;
   }
 }

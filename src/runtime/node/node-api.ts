@@ -138,6 +138,7 @@ export interface Node<F extends AnyFormat = "bytes">
    *
    * With a bucket, the node first uploads its last changes. If the bucket is the data's home and
    * does not get them, the node still closes, and the call rejects with RingletError BUCKET_UNSAVED.
+   * It likewise rejects with DISK_FAILED if the Raft log cannot be synced.
    * An application that handles SIGTERM or SIGINT must await this call before it exits. If a signal
    * has no handler, a node with a bucket closes by itself before the signal ends the process.
    */

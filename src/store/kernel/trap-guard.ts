@@ -135,16 +135,22 @@ export class TrapGuard {
     this.#fail(error);
   };
 
-  /** Runs shutdown steps in order. A trap aborts only the step in which it occurs. */
+  /**
+   * Runs all shutdown steps in order, so that no failure leaves a port or a file open. Then rejects
+   * with the first error that is not a trap.
+   */
   async despiteTraps(steps: readonly (() => unknown)[]): Promise<void> {
+    const errors: unknown[] = [];
     for (const step of steps) {
       try {
         const pending = step();
         if (pending !== undefined) await pending;
       } catch (error) {
-        this.absorb(error);
+        if (error instanceof WebAssembly.RuntimeError) this.#fail(error);
+        else errors.push(error);
       }
     }
+    if (errors.length !== 0) throw errors[0];
   }
 
   /** Returns `runtime` with timers whose tasks cannot throw a trap. */

@@ -20,6 +20,19 @@ it("a strict member serves without descriptors, and rejoins after failed syncs",
   await machines.verify();
 });
 
+it("a strict member whose disk fails during its stop exits with an error, and loses nothing", async () => {
+  const machines = await Machines.plan("sole strict");
+  const member = machines.all[0]!;
+  await machines.start();
+  member.inject({ kinds: ["write"], code: "EIO" });
+  const ending = await member.stop();
+  expect(ending).toMatchObject({ code: 1 });
+  expect(ending.stdout + ending.stderr).toMatch(/"level":"error".*strict-log.*EIO/);
+  member.inject(undefined);
+  await machines.start();
+  await machines.verify();
+});
+
 it("a standalone node survives failed calls, and the checker notices lost writes", async () => {
   const machines = await Machines.plan("standalone");
   const { data } = machines.all[0]!;
