@@ -280,8 +280,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       ? { ...firstCommands, late: lateCommands(loadAll, hasFreeDescriptors) }
       : await loadAll();
     const isStored = member?.Conversions.applyStored(node) === true;
+    if (!isStored && node.settings.get("strictDatabases") === "") await data?.refuseStrict();
     if (hasStrict(node.settings)) await openStrict();
-    else if (!isStored) await data?.refuseStrict();
   } catch (error) {
     await node?.close();
     const isForeign = error instanceof RingletError && /^DATA_(FOREIGN|HASH)$/.test(error.code);

@@ -80,7 +80,14 @@ export class Shards {
   /** Throws RingletError STRICT_SHARDS_NO_DATABASE or STRICT_SHARDS_TOO_LATE. */
   constructor(node: RingletNode) {
     const { settings, ring, agreeing, log } = node;
-    if (!strictDatabasesIn(settings.get("strictDatabases")).has(0)) {
+    const strict = strictDatabasesIn(settings.get("strictDatabases"));
+    if (ring !== undefined && strict.size === 0) {
+      throw new RingletError(
+        "STRICT_SHARDS_NO_DATABASE",
+        `this node is a member of a ring, by --strict no or by its data directory, and a ring has no strict shards; nothing was changed. Start the node without --strict-shards. ${HOW_TO_CHANGE_MODE}`,
+      );
+    }
+    if (!strict.has(0)) {
       throw new RingletError(
         "STRICT_SHARDS_NO_DATABASE",
         "strict shards (--strict-shards, or --members with --strict) need database 0 to be strict, because Redis Cluster clients use no other. Start the node with --strict all, or with a list that includes 0",
