@@ -241,7 +241,8 @@ it.each(breadth([""], ["", "all"]))(
   "answers like a standalone node (strict databases: '%s')",
   async (strict) => {
     const [standalone, machine] = await Promise.all([
-      sceneOf(),
+      // Shards imply --answer-as any, which adds SENTINEL to the list of commands.
+      sceneOf(...(strict ? ["--answer-as", "any"] : [])),
       sceneOf("--members", "2", ...(strict ? ["--strict", strict] : [])),
     ]);
     for (const { there } of [standalone, machine]) {
