@@ -2,5 +2,7 @@
 // process exits.
 
 process.once("disconnect", () => process.kill(process.pid, "SIGTERM"));
+// The listener must not keep a node alive that has failed to start.
+process.channel?.unref();
 
 await import("../main.ts");

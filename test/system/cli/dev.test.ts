@@ -264,6 +264,14 @@ describe("ringlet dev", () => {
     );
   });
 
+  it("exits with the reason if a node cannot start", async () => {
+    const args = ["dev", "--port", String(FIRST_PORT + 450), "--nodes", "1"];
+    const env = { RINGLET_ACLFILE: "missing.acl" };
+    const { code, stderr } = await withDevPorts(() => runRinglet(args, { env }));
+    expect(stderr).toMatch(/node 1 did not start: .*missing\.acl/);
+    expect(code).toBe(2);
+  });
+
   it("uses other ports if its default ports are in use, and reports them", async () => {
     const holder = createTcpServer().listen(FIRST_PORT + 400, "127.0.0.1");
     onTestFinished(() => void holder.close());
