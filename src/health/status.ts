@@ -68,7 +68,10 @@ const publishedRules = (ring: ClusterFacts) =>
   (ring.regions ? [] : reporting(ring)).flatMap((member) => {
     // Release 0.9.0 publishes two of the rules, in fields of their own.
     const older = [member.wrongClock && "wrong clock", member.steppedAside && "stepped aside"];
-    return (member.findings ?? older.filter(Boolean)).map((code) => {
+    const all = member.findings ?? older.filter(Boolean);
+    // The clause about a failed disk already explains why commands do not complete.
+    const codes = all.filter((code) => !(member.diskFailed && code === "stepped aside"));
+    return codes.map((code) => {
       const rule = NODE_RULES.find((one) => one.code === code);
       const { status = "Degraded", clause, unready } = rule ?? {};
       const predicate = clause ?? `${unready ? "is not ready" : "reports a problem"} (${code})`;

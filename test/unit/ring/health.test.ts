@@ -81,6 +81,19 @@ it("does not count another member while its disk is full, it catches up or it is
   }
 });
 
+it("names a failed disk as the only cause if its member has also stepped aside", async () => {
+  const { ring, first, last } = await start({ dc: 3 });
+  const { condition } = first.served!.ring!.members().at(-1)!;
+  const summaryWith = async (hasDiskFailure: boolean) => {
+    const aside = { hasSteppedAside: true, findings: ["stepped aside"] };
+    last.served!.node.ring!.members.sayCondition({ ...condition!, ...aside, hasDiskFailure });
+    await ring.settle(2000);
+    return healthAt(first).summary;
+  };
+  expect(await summaryWith(false)).toMatch(/^Degraded: \S+ has stepped aside /);
+  expect(await summaryWith(true)).toMatch(/^Degraded: \S+ cannot write to its disk\.$/);
+});
+
 it("is unknown while a member sends no report", async () => {
   const { ring, first, last } = await start({ dc: 3 });
   last.served!.node.ring!.members.sayCondition(undefined);
