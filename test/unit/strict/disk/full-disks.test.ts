@@ -122,6 +122,8 @@ it("lets a single full member withdraw, and protects the last majority", async (
 it("uses the reserve if other files have filled all disks, and leaves its end to FLUSHALL", async () => {
   const { ring, client, run } = await start([MIB, MIB, MIB].map((bytes) => 100_000 * bytes));
   for (let key = 0; key < 50; key++) await run(`SET ${key} ${valueFor(key)}`);
+  // A follower that is still behind would get a smaller disk than the others.
+  await ring.settle(500);
   for (const { disk } of ring.nodes) disk!.maxBytes = disk!.usedBytes;
   await ring.settle(2000);
   expect(await run("SET key 1")).toMatch(REFUSED);
