@@ -17,7 +17,7 @@ import { latin1 } from "../../base/latin1.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { versionIn } from "../../rdb/read-file.ts";
-import { removeSync } from "../../runtime/node/files/busy-files.ts";
+import { removeSync, renameSync } from "../../runtime/node/files/busy-files.ts";
 import { whyNot } from "../../runtime/node/files/named-file.ts";
 import { temporaryVariable } from "../../runtime/node/local-shell.ts";
 import type { ReadableFile } from "./files.ts";
@@ -113,11 +113,14 @@ export async function openUnpacked(path: string): Promise<RdbFile> {
  * disappears when it is closed. Throws RdbError RDB_TEMPORARY_FILE if the file system fails.
  */
 export async function temporaryFile(write: (path: string) => unknown): Promise<RdbFile> {
+  const path = join(tmpdir(), `ringlet-rdb-${crypto.randomUUID()}`);
   let folder: string | undefined;
   try {
     folder = mkdtempSync(join(tmpdir(), "ringlet-rdb-"));
     await write(join(folder, "data"));
-    return new RdbFile(join(folder, "data"));
+    // Some file systems of Windows cannot delete a folder while a deleted file in it is open.
+    renameSync(join(folder, "data"), path);
+    return new RdbFile(path);
   } catch (cause) {
     if (!(cause instanceof Error && "syscall" in cause)) throw cause;
     throw new RdbError(
@@ -126,6 +129,9 @@ export async function temporaryFile(write: (path: string) => unknown): Promise<R
       { cause },
     );
   } finally {
-    if (folder !== undefined) removeSync(folder, { recursive: true, force: true });
+    if (folder !== undefined) {
+      removeSync(path, { force: true });
+      removeSync(folder, { recursive: true, force: true });
+    }
   }
 }
