@@ -69,7 +69,7 @@ const publishedRules = (ring: ClusterFacts) =>
     // Release 0.9.0 publishes two of the rules, in fields of their own.
     const older = [member.wrongClock && "wrong clock", member.steppedAside && "stepped aside"];
     const all = member.findings ?? older.filter(Boolean);
-    // The clause about a failed disk already explains why commands do not complete.
+    // A member with a failed disk also steps aside. The summary names only the disk, as the cause.
     const codes = all.filter((code) => !(member.diskFailed && code === "stepped aside"));
     return codes.map((code) => {
       const rule = NODE_RULES.find((one) => one.code === code);

@@ -1,5 +1,6 @@
 // Reads RDB and append-only files, decompresses gzip files, and creates temporary files.
 
+import { randomUUID } from "node:crypto";
 import {
   closeSync,
   createReadStream,
@@ -113,12 +114,13 @@ export async function openUnpacked(path: string): Promise<RdbFile> {
  * disappears when it is closed. Throws RdbError RDB_TEMPORARY_FILE if the file system fails.
  */
 export async function temporaryFile(write: (path: string) => unknown): Promise<RdbFile> {
-  const path = join(tmpdir(), `ringlet-rdb-${crypto.randomUUID()}`);
+  const path = join(tmpdir(), `ringlet-rdb-${randomUUID()}`);
   let folder: string | undefined;
   try {
     folder = mkdtempSync(join(tmpdir(), "ringlet-rdb-"));
     await write(join(folder, "data"));
-    // Some file systems of Windows cannot delete a folder while a deleted file in it is open.
+    // The file leaves the folder first. On some Windows file systems, a deleted file that is still
+    // open prevents the removal of its folder.
     renameSync(join(folder, "data"), path);
     return new RdbFile(path);
   } catch (cause) {

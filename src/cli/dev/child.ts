@@ -2,7 +2,7 @@
 // process exits.
 
 process.once("disconnect", () => process.kill(process.pid, "SIGTERM"));
-// The listener must not keep a node alive that has failed to start.
+// With a "disconnect" listener, the IPC channel would keep the process alive after a failed start.
 process.channel?.unref();
 
 await import("../main.ts");
