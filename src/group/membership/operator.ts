@@ -156,7 +156,8 @@ export class Operator {
   #heardSince({ action, node }: OperatorRequest, raft: Raft): readonly NodeId[] {
     const now = this.#parts.runtime.monotonic();
     const present = this.#parts.present();
-    const request = `${action} ${node}`;
+    // The reply counts start again in each term.
+    const request = `${raft.term} ${action} ${node}`;
     if (this.#asked?.request !== request || now - this.#asked.at > FORGET_MS) {
       this.#asked = { request, at: now, answers: new Map() };
       for (const id of present) this.#asked.answers.set(id, raft.answersOf(id) ?? 0);

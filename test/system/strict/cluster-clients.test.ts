@@ -55,7 +55,7 @@ it("Cluster and Sentinel clients continue at the next leader when the leader is 
 async function lead(member: ClusterMember): Promise<void> {
   const { rack } = places(3)[cluster.members.indexOf(member)]!;
   const [reply] = await member.send(["RINGLET", "GROUP", "LEAD", `dc1/${rack}/0`, "strict"]);
-  expect(reply).toBe("+OK\r\n");
+  expect(reply, cluster.members.map(({ log }) => log).join("\n")).toBe("+OK\r\n");
 }
 
 async function connectTo({ port }: ClusterMember): Promise<RawClient> {

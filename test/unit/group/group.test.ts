@@ -237,6 +237,18 @@ describe("an operator", () => {
     expect(await done(group, add(group.node(3), 5))).toBe(5);
   });
 
+  it("can repeat a transfer as soon as the first leader leads again", async () => {
+    const group = await begin();
+    const first = group.leader!;
+    const other = group.nodes.find((node) => node !== first)!;
+    // The first leader counts more replies in this term than its next term has before a timeout.
+    for (let round = 0; round < 300; round++) await done(group, add(other, 1));
+    for (const next of [other, first, other]) {
+      await done(group, next.group!.manage("lead", next.name));
+      expect(group.leader).toBe(next);
+    }
+  });
+
   it.each(["add", "remove", "lead"] as const)(
     "cannot %s a node that is no member",
     async (action) => {
