@@ -42,7 +42,7 @@ export function summaryOf({ metrics, dispatcher }: SummarySource): NodeSummary {
     keys: totalOf(metrics, "ringlet_keys"),
     clients: totalOf(metrics, "ringlet_clients"),
     activity: { inputBytes: clients.visibleInputBytes, blocked: clients.blocked },
-    writers: writersOf(dispatcher),
+    writers: writersOf(dispatcher, "member"),
     group: dispatcher.strict?.describe(dispatcher)?.members,
   };
 }

@@ -6,6 +6,7 @@ import type { Redis } from "ioredis";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { ValueReader } from "../../../src/backup/rdb/value-reader.ts";
 import { ValueBatch } from "../../../src/rdb/value-batch.ts";
+import type { Writers } from "../../../src/server/commands/ringlet/activity.ts";
 import { Database } from "../../../src/store/database.ts";
 import { LATER } from "../../unit/digest/values.ts";
 import { useMode } from "../helpers/modes.ts";
@@ -109,6 +110,26 @@ describe.each(["standalone", "strict", "ring"] as const)("an export in %s", (mod
       expect(await exportFrom(relay, newPath())).toContain(
         "the replicas may differ from each other",
       );
+    });
+
+  if (mode === "strict")
+    it("notices a write at once, and not again when a lagging member applies it", async () => {
+      const clients = [open(0), open(1), open(2)];
+      const changesAt = async (client: Redis) => {
+        const report = JSON.parse((await client.call("RINGLET", "ACTIVITY")) as string);
+        return Object.values<Writers>(report).map(({ changes }) => changes);
+      };
+      for (const asked of clients) {
+        for (const writer of clients) {
+          const before = await changesAt(asked);
+          for (let round = 0; round < 20; round++) await writer.incr("counter");
+          const after = await changesAt(asked);
+          expect(after).not.toEqual(before);
+          // A member applies all earlier writes before it reads.
+          await Promise.all(clients.map((client) => client.dbsize()));
+          expect(await changesAt(asked)).toEqual(after);
+        }
+      }
     });
 
   it("exports a point in time if a client of another member writes, or says that it cannot", async () => {

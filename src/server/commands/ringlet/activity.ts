@@ -12,7 +12,11 @@ export interface Writers {
   readonly writes: number;
   /** The number of clients in a blocking command. */
   readonly blocked: number;
-  /** Differs after a write from any source, an expiry or an eviction. */
+  /**
+   * A value that changes with every write, expiry and eviction. Only the member that received
+   * RINGLET ACTIVITY counts the writes to unsharded strict databases, after it has caught up. Other
+   * members may lag, and would report an old write as new when they apply it.
+   */
   readonly changes: string;
   /** The numbers of keys in a member's ring databases, and of those with an expiry. */
   readonly stored?: { readonly rack: string; readonly keys: number; readonly expires: number };
@@ -30,13 +34,20 @@ const mayWrite = ({ write, reads, facts, fullName }: CommandRow): boolean =>
 
 const CHANGE_COUNTERS = ["changes", "expired", "expiredFields", "evicted"] as const;
 
+/** Returns the strict databases, or undefined if there are none or they are sharded. */
+const unshardedStrict = ({ strict }: Pick<CommandHost, "strict">) =>
+  strict?.shards === undefined ? strict : undefined;
+
 export function writersOf(
-  host: Pick<CommandHost, "table" | "statistics" | "clients" | "store" | "ring">,
+  host: Pick<CommandHost, "table" | "statistics" | "clients" | "store" | "ring" | "strict">,
+  asker: "client" | "member",
 ): Writers {
   const { table, statistics, clients, store } = host;
   let writes = statistics.memcachedWrites();
   for (const row of table.allRows()) if (mayWrite(row)) writes += statistics.callsOf(row);
-  const counters = CHANGE_COUNTERS.map((name) => statistics.counter(name));
+  // The statistics count the changes of all databases, and the store only those of ring databases.
+  const source = asker === "member" && unshardedStrict(host) !== undefined ? store : statistics;
+  const counters = CHANGE_COUNTERS.map((name) => source.counter(name));
   // The records of another node arrive with their stamps, and are not counted as changes.
   const changes = [...counters, store.kernel.lastStampSeen()].join();
   const writers = { writes, blocked: clients.blocked, changes };
@@ -59,12 +70,16 @@ export const activity: SessionCommand = subcommand(
   },
   ({ host, inTransaction, reply }) => {
     const ring = host.ring?.ring;
-    const own = { [ring?.topology.self.index ?? 0]: writersOf(host) };
-    if (ring === undefined) return void reply.bulk(encode(own));
+    const own = () => ({ [ring?.topology.self.index ?? 0]: writersOf(host, "client") });
+    if (ring === undefined) return void reply.bulk(encode(own()));
     if (inTransaction) {
       throw new CommandError("ERR RINGLET ACTIVITY is not possible in a transaction");
     }
-    return askOthers(ring).then((others) => (later) => later.bulk(encode({ ...others, ...own })));
+    return Promise.all([askOthers(ring), unshardedStrict(host)?.catchUp()]).then(
+      ([others]) =>
+        (later) =>
+          later.bulk(encode({ ...others, ...own() })),
+    );
   },
 );
 
