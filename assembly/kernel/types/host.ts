@@ -76,8 +76,8 @@ export function collectionNeeds(): u32 {
 /**
  * Runs one step of a scan of a hash or set in hash order. Writes the elements of one leaf from
  * `cursor` on, and returns the next cursor, or 0 at the end. An element that exists throughout the
- * scan is returned regardless of concurrent changes. collectionStepped() returns the number of
- * elements written.
+ * scan is returned regardless of concurrent changes, and only once if the collection stays large.
+ * collectionStepped() returns the number of elements written.
  */
 export function collectionStep(cursor: u32, to: u32, room: u32): u32 {
   begin(to, room);
@@ -88,15 +88,19 @@ export function collectionStep(cursor: u32, to: u32, room: u32): u32 {
   }
   seekHash(tree, <u64>cursor << 32);
   while (true) {
+    readKeys();
+    const next = <u32>((highestKey + 1) >> 32);
+    // A cursor is the upper 32 bits of a hash. Elements whose upper bits equal `next` can be in this
+    // leaf and in the following one. The next step returns them all, so this step skips them.
+    const last = next > cursor ? next - 1 : u32.MAX_VALUE;
     for (let index: u32 = 0; index < leafCount(leaf); index++) {
       openElement(elementAt(leaf, leafEnd, index), hasValues(kind));
-      if (<u32>(elementHash(nameAt, nameLength) >> 32) < cursor) continue;
+      const place = <u32>(elementHash(nameAt, nameLength) >> 32);
+      if (place < cursor || place > last) continue;
       if (!putOpened(nameAt, nameLength)) return cursor;
       stepped++;
     }
-    readKeys();
     if (highestKey == u64.MAX_VALUE) return 0;
-    const next = <u32>((highestKey + 1) >> 32);
     if (next > cursor) return next;
     // Leaves that start at the same cursor value are returned in one step.
     nextLeaf(true);
