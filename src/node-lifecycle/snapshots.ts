@@ -5,6 +5,7 @@
 
 import type { Backend } from "../backend/backend.ts";
 import { collect } from "../backend/collect.ts";
+import { RingletError } from "../base/errors.ts";
 import { keySlot } from "../base/key-slot.ts";
 import { limitsOf } from "../client/request-limits.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
@@ -162,9 +163,22 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
       // A cluster that has just started may be about to add databases.
       const wait = strict?.()?.databaseWait;
       await wait?.until(wait.expected - 1);
-      return sink.take(stream, from);
+      return sink.take(stream, from).catch(explainClosed);
     },
   };
+}
+
+/**
+ * Converts CLOSED from the import's internal client connection to ENTROPY_NOT_APPLIED, which says
+ * what happened to the snapshot and what to do. Rethrows any other error.
+ */
+function explainClosed(error: unknown): never {
+  if (!(error instanceof RingletError) || error.code !== "CLOSED") throw error;
+  throw new EntropyError(
+    "ENTROPY_NOT_APPLIED",
+    "the node was stopped, or has lost the connection that imports the stream. It may have applied the stream in part or in full, and may not have stored it. Send the snapshot again",
+    { cause: error },
+  );
 }
 
 function flushedTables(node: RingletNode, { strict }: EntropyParts): FlushedTable[] {

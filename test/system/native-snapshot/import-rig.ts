@@ -1,8 +1,9 @@
 // Starts nodes and rings with an entropy channel, and moves snapshot files between them.
 
 import { join } from "node:path";
-import { onTestFinished } from "vitest";
+import { onTestFinished, vi } from "vitest";
 import { SnapshotReader, SnapshotWriter } from "../../../src/cli/snapshot/file.ts";
+import { CommandRunner } from "../../../src/native-snapshot/commands/command-runner.ts";
 import { type StreamBytes, streamOf } from "../../../src/native-snapshot/snapshot.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
@@ -50,6 +51,20 @@ export async function exported(node: Node): Promise<string> {
 
 export const importTo = ({ entropyAddress }: Node, path: string, ...flags: string[]) =>
   runSnapshot("import", path, "--to", `${HOST}:${entropyAddress!.port}`, ...PLAIN, ...flags);
+
+/** Runs `task` when a stream has been applied, and is about to be read back. */
+export function beforeReadBack(task: () => Promise<unknown>): void {
+  const { ask: send } = CommandRunner.prototype;
+  let done: Promise<unknown> | undefined;
+  vi.spyOn(CommandRunner.prototype, "ask").mockImplementation(async function (
+    this: CommandRunner,
+    command,
+  ) {
+    if (command[1] === "CONSISTENCY") done ??= task();
+    await done;
+    return send.call(this, command);
+  });
+}
 
 /** Returns the path of a new snapshot file with a stream for each list of pieces. */
 export async function fileOf(...streams: (readonly Uint8Array[])[]): Promise<string> {

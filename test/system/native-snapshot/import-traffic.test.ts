@@ -10,7 +10,16 @@ import { StagedBytes } from "../../../src/native-snapshot/staged-bytes.ts";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { places } from "../helpers/cluster-harness.ts";
-import { ask, exported, importTo, QUORUM, range, startNode, startRing } from "./import-rig.ts";
+import {
+  ask,
+  beforeReadBack,
+  exported,
+  importTo,
+  QUORUM,
+  range,
+  startNode,
+  startRing,
+} from "./import-rig.ts";
 
 type Words = (string | number)[];
 const words = (line: string): Words => line.split(" ");
@@ -28,20 +37,6 @@ const TARGETS: Record<string, () => Promise<[Node, Node]>> = {
 async function startCluster(options: object): Promise<[Node, Node]> {
   const ring = await startRing(places(2), () => options);
   return [ring.node(0), ring.node(1)];
-}
-
-/** Runs `task` when a stream has been applied, and is about to be read back. */
-function beforeReadBack(task: () => Promise<unknown>): void {
-  const { ask: send } = CommandRunner.prototype;
-  let done: Promise<unknown> | undefined;
-  vi.spyOn(CommandRunner.prototype, "ask").mockImplementation(async function (
-    this: CommandRunner,
-    command,
-  ) {
-    if (command[1] === "CONSISTENCY") done ??= task();
-    await done;
-    return send.call(this, command);
-  });
 }
 
 /** The commands that create a key, and the command of a client that changes it. */

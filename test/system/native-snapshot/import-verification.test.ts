@@ -1,4 +1,5 @@
 // Tests that an import reads its keys back, and reports a damaged sender or receiver.
+import { once } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { decodeWrite, encodeWrite, FRAME, frameHead } from "../../../src/link/frame.ts";
@@ -19,8 +20,10 @@ import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { breadth } from "../../breadth.ts";
 import { places } from "../helpers/cluster-harness.ts";
 import { until } from "../helpers/until.ts";
+import { connect } from "../migration/servers.ts";
 import {
   ask,
+  beforeReadBack,
   exported,
   fileOf,
   importTo,
@@ -215,3 +218,22 @@ it("verifies a file without digests only against itself, and a salvaged file inc
     /; the file is INCOMPLETE: no\?quorum$/,
   );
 });
+
+it.each(["records", "commands"] as const)(
+  "says what has happened to %s if the receiver stops before it reads them back",
+  async (entropyFormat) => {
+    const [source, target] = [await startNode({ entropyFormat }), await startNode()];
+    await ask(source, "SET", "k", "v");
+    const path = await exported(source);
+    const { client } = connect(target.address.port);
+    await client.ping();
+    beforeReadBack(() => {
+      // close() resolves only after the import, but it closes all connections first.
+      void target.close();
+      return once(client, "close");
+    });
+    await expect(importTo(target, path)).rejects.toThrow(
+      /ENTROPY_NOT_APPLIED: the node was stopped.*may not have stored it. Send the snapshot again/,
+    );
+  },
+);
