@@ -44,7 +44,8 @@ function countStep({ name, code, files }) {
   for (const file of files ?? []) {
     for (const test of file.assertionResults) {
       if (test.status === "passed") count.passed++;
-      else if (test.status === "failed") fail(`${name}: ${test.fullName}`, test.failureMessages);
+      else if (test.status === "failed")
+        fail(`${name}: ${test.fullName}`, [...test.failureMessages, ...diffsOf(name, file, test)]);
       else count.skipped++;
     }
     const hasFailedTest = file.assertionResults.some((test) => test.status === "failed");
@@ -55,6 +56,16 @@ function countStep({ name, code, files }) {
   if (existsSync(errors)) fail(`${name}: outside all tests`, [readFileSync(errors, "utf8")]);
   if (code !== 0 && count.failed === failedBefore) fail(`${name} exited with code ${code}`);
   if (code === 0 && files === undefined) count.passed++;
+}
+
+/** Returns the differences that tools/failure-details.mjs has recorded for a test of a step. */
+function diffsOf(step, file, test) {
+  const path = join(folder, `${step}.diffs`);
+  const lines = existsSync(path) ? readFileSync(path, "utf8").trim().split("\n") : [];
+  return lines
+    .map((line) => JSON.parse(line))
+    .filter((found) => found.file === file.name && found.title === test.title)
+    .map(({ diff }) => diff);
 }
 
 /** Prints the reasons again, because often only the end of a long log is available. */

@@ -1,4 +1,4 @@
-// Checks how CI measures and reports its processor time.
+// Checks how CI measures and reports its processor time and its failures.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +11,9 @@ function temporaryFolder(parent = tmpdir()): string {
   return folder;
 }
 
+const count = (...args: string[]) =>
+  spawnSync(process.execPath, ["tools/count.mjs", ...args], { encoding: "utf8" });
+
 /** Summarizes a run in which `npm test` took 100 s, and the system tests `systemSeconds`. */
 function summarize(systemSeconds: number, ...runSeconds: string[]) {
   const folder = temporaryFolder();
@@ -22,8 +25,7 @@ function summarize(systemSeconds: number, ...runSeconds: string[]) {
   ];
   const file = { file: "test/system/one.test.ts", seconds: 9, tests };
   writeFileSync(join(folder, "system.system.costs"), `${JSON.stringify(file)}\n`);
-  const args = ["tools/count.mjs", folder, ...runSeconds];
-  const { status, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
+  const { status, stdout } = count(folder, ...runSeconds);
   return { status, stdout, closing: stdout.trim().split("\n").slice(-3) };
 }
 
@@ -63,13 +65,30 @@ it.for([
 ] as const)("counts the exit code %i of the whole-system test as '%s'", ([code, lastLine]) => {
   const folder = temporaryFolder();
   writeFileSync(join(folder, "steps.tsv"), `whole\trounds\t${code}\t100\t80\n`);
-  const { stdout } = spawnSync(process.execPath, ["tools/count.mjs", folder], { encoding: "utf8" });
+  const { stdout } = count(folder);
   expect(stdout.trim().split("\n").at(-1)).toBe(lastLine);
   expect(stdout.includes("inconclusive: whole.rounds")).toBe(code === 3);
 });
 
 it("applies no budget to a partial run", () => {
   expect(summarize(4900).stdout).not.toMatch(/budget/i);
+});
+
+it("repeats the expected and the received value of a failed test at the end", () => {
+  const folder = temporaryFolder(resolve("build"));
+  writeFileSync(join(folder, "vitest.config.mjs"), "export default {};");
+  writeFileSync(
+    join(folder, "one.test.mjs"),
+    `import { expect, it } from "vitest";
+     it("fails", () => expect("new").toMatchInlineSnapshot('"old"'));`,
+  );
+  const reporters = [`--reporter=${resolve("tools/failure-details.mjs")}`, "--reporter=json"];
+  const flags = [...reporters, `--outputFile.json=${join(folder, "unit.unit.json")}`];
+  const vitest = resolve("node_modules/vitest/vitest.mjs");
+  spawnSync(process.execPath, [vitest, "run", ...flags], { cwd: folder });
+  writeFileSync(join(folder, "steps.tsv"), "unit\tunit\t1\t1\t1\n");
+  const { stdout } = count(folder);
+  expect(stdout).toMatch(/failed: unit\.unit: fails\n.*Expected.*old.*Received.*new.*1 failed\n$/s);
 });
 
 it.runIf(process.platform === "linux")("charges a test for the processes that it starts", () => {
