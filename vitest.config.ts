@@ -31,6 +31,9 @@ const LONG_SERIAL = serialIn("test/long");
 /** Long tests that use only virtual time. CI runs them on the processor time that others leave. */
 const SIMULATED = ["test/long/sim-*.test.ts", "test/long/{*-histories,convergence}.test.ts"];
 
+/** Unit tests that simulate whole rings in virtual time. CI also runs them at the lowest priority. */
+const SIMULATED_UNIT = ["test/unit/ring/**/*.test.ts"];
+
 /** CI runs this file on the oldest supported Node.js. It starts the other versions by itself. */
 const PACKAGE = "test/long/package.test.ts";
 
@@ -80,11 +83,19 @@ const COMMON = {
   server: { deps: { external: [/\/build\/(mutants|sim)\//, /\/dist\//] } },
 };
 
+const LOWEST_PRIORITY = {
+  setupFiles: ["test/long/lowest-priority.ts", ...COMMON.setupFiles],
+  // At the lowest priority, a test may have to wait for the processor for over an hour. This is the
+  // limit that .ci/run gives the whole part.
+  testTimeout: 18_000_000,
+  hookTimeout: 18_000_000,
+};
+
 const GLOBAL_SETUP = ["test/system/helpers/global-setup.ts"];
 
 /** No module has state (a layer rule), so the unit tests of one worker can share their modules. */
-const unitProject = (name: string, include: string[], exclude: string[]) => ({
-  test: { ...COMMON, name, include, exclude, isolate: false },
+const unitProject = (name: string, include: string[], exclude: string[], options = {}) => ({
+  test: { ...COMMON, name, include, exclude, isolate: false, ...options },
 });
 
 /**
@@ -130,7 +141,13 @@ export default defineConfig({
     },
     projects: [
       unitProject("unit-quick", QUICK_UNIT, [BREADTH]),
-      unitProject("unit", ["test/unit/**/*.test.ts"], [BREADTH, ...QUICK_UNIT]),
+      unitProject("unit", ["test/unit/**/*.test.ts"], [BREADTH, ...QUICK_UNIT, ...SIMULATED_UNIT]),
+      unitProject(
+        "unit-simulated",
+        SIMULATED_UNIT,
+        [BREADTH, ...QUICK_UNIT],
+        process.env.CI === undefined ? {} : LOWEST_PRIORITY,
+      ),
       ...projectsOf("system-quick", QUICK_SYSTEM, QUICK_SERIAL),
       ...projectsOf("system", ["test/system/**/*.test.ts"], SYSTEM_SERIAL, {
         exclude: [BREADTH, ...QUICK_SYSTEM],
@@ -146,11 +163,7 @@ export default defineConfig({
           isolate: false,
           include: SIMULATED,
           exclude: [BREADTH],
-          setupFiles: ["test/long/lowest-priority.ts", ...COMMON.setupFiles],
-          // At the lowest priority, a test may have to wait for the processor for over an hour.
-          // This is the limit that .ci/run gives the whole project.
-          testTimeout: 18_000_000,
-          hookTimeout: 18_000_000,
+          ...LOWEST_PRIORITY,
         },
       },
       ...projectsOf("breadth", [BREADTH], [...SYSTEM_SERIAL, ...LONG_SERIAL].filter(isBreadth), {

@@ -60,9 +60,13 @@ part_unit() {
     --shard="$index/$count" --maxWorkers="$(nproc)"
 }
 
+# System tests and long tests spend more than half of their time waiting.
+two_files_per_core=--maxWorkers=$((2 * $(nproc)))
+
 # These tests download nothing, and extra certificates slow down every start of Node.js.
 part_system() {
-  suite system env -u NODE_EXTRA_CA_CERTS "${vitest[@]}" --project system --shard="$index/$count"
+  suite system env -u NODE_EXTRA_CA_CERTS "${vitest[@]}" --project system \
+    --shard="$index/$count" "$two_files_per_core"
 }
 
 # The files that kill or pause processes (see vitest.config.ts).
@@ -70,7 +74,9 @@ part_serial() {
   suite serial "${vitest[@]}" --project system-serial --project long-serial --shard="$index/$count"
 }
 
-part_long() { suite long "${vitest[@]}" --project long --shard="$index/$count"; }
+part_long() {
+  suite long "${vitest[@]}" --project long --shard="$index/$count" "$two_files_per_core"
+}
 
 # The randomized test of the whole system. Before you add a fixed seed, see it pass ten times in a
 # row beside other work. Together, the fixed seeds must take less than three minutes.
@@ -95,7 +101,7 @@ whole_system() {
 
 # These workers lower their own priority once they have started (test/long/lowest-priority.ts).
 part_simulated() {
-  limit=$idle_limit suite simulated "${vitest[@]}" --project long-simulated \
+  limit=$idle_limit suite simulated "${vitest[@]}" --project '*-simulated' \
     --shard="$index/$count" --maxWorkers=2
 }
 

@@ -2,7 +2,8 @@
 // the defaults they spend up to a quarter of their time in the optimizing compiler.
 import { breadth } from "./breadth.ts";
 
-const IS_NODE_20 = process.versions.node.startsWith("20.");
+const MAJOR = Number.parseInt(process.versions.node, 10);
+const IS_NODE_20 = MAJOR === 20;
 
 /**
  * Makes V8 optimize a function only after it has run this many bytes of bytecode. Later versions of
@@ -10,10 +11,14 @@ const IS_NODE_20 = process.versions.node.startsWith("20.");
  */
 const optimizeAfter = (bytes: number) => (IS_NODE_20 ? [`--interrupt-budget=${bytes}`] : []);
 
-/** Without this flag of Node.js 24, the memory of each new kernel causes a full garbage collection. */
-const FEWER_COLLECTIONS = process.versions.node.startsWith("24.")
-  ? ["--external-memory-accounted-in-global-limit"]
-  : [];
+/**
+ * Without these flags, the memory of each new kernel causes a full garbage collection. Node.js does
+ * not start with an unknown flag, so they are listed for each version.
+ */
+const FEWER_COLLECTIONS: Record<string, readonly string[]> = {
+  24: ["--external-memory-accounted-in-global-limit"],
+  26: ["--external-memory-accounted-in-global-limit", "--external-memory-max-growing-factor=4"],
+};
 
 /** The tests use all cores, so the garbage collector's threads would only add work. */
 const NO_COLLECTOR_THREADS = "--single-threaded-gc";
@@ -28,7 +33,7 @@ export const WORKER_FLAGS = [
   "--max-semi-space-size=32",
   "--initial-old-space-size=256",
   "--no-memory-reducer",
-  ...FEWER_COLLECTIONS,
+  ...(FEWER_COLLECTIONS[MAJOR] ?? []),
 ];
 
 /**
