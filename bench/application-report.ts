@@ -100,7 +100,7 @@ export function applicationSection(
   const readmeRows = {
     "an application's small, mixed batches": figures("warm"),
     "the same, just after a start": figures("cold"),
-    "warm, if Valkey also waits for a replica": figures("warm", WAITING).with(0, "–"),
+    "these batches, if Valkey also waits for a replica": figures("warm", WAITING).with(0, "–"),
   };
 
   const title = `Processor time of all servers for a pass of ${COMMANDS_IN_PASS.toLocaleString("en")} commands`;

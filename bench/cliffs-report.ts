@@ -37,6 +37,12 @@ const pipelined = (rows: readonly Row[]): Row[] =>
     return depth === (isSerial ? 1 : 16);
   });
 
+/** The first page of a SCAN at a quorum level does other work than Valkey's, so it is listed apart. */
+const isQuorumScan = ({ mode, name }: Row): boolean => mode === "ring" && name === "SCAN";
+
+const quorumScanNote = ({ times }: Row): string =>
+  `These tables omit \`SCAN 0 COUNT 10\` in the ring, which takes ${times!.ringlet.toFixed(0)} µs instead of Valkey's ${times!.valkey.toFixed(0)} µs without pipelining. At a quorum level, the first pages of a scan compare 5,000 keys each between replicas, whatever their \`COUNT\`.`;
+
 const worstPipelined = (rows: readonly Row[]): Row[] => worstFirst(pipelined(rows)).slice(0, 1);
 
 const unpipelined = (rows: readonly Row[]): Row[] => rows.filter(({ depth }) => depth === 1);
@@ -82,7 +88,8 @@ export function sectionOf(
   connections: number,
   { modes, flags, commands }: BenchOptions,
 ): BenchSection {
-  const measured = (mode: Mode) => rows.filter((row) => row.mode === mode && row.times);
+  const timed = (mode: Mode) => rows.filter((row) => row.mode === mode && row.times);
+  const measured = (mode: Mode) => timed(mode).filter((row) => !isQuorumScan(row));
   const goals: Goal[] = [];
   const means: BenchTable = {
     title: "Geometric means of the ratios to Valkey",
@@ -111,6 +118,7 @@ export function sectionOf(
     rows.flatMap(({ name, mode, error }) => (error ? `${name} (${mode}): \`${error}\`` : [])),
   );
   const failed = failures.size === 0 ? [] : [`Not measured: ${[...failures].join("; ")}.`];
+  const omitted = unpipelined(timed("ring")).filter(isQuorumScan).map(quorumScanNote);
   const blocks = summaries.flatMap((one) => [`${one.title}:`, plainTable(one.columns, one.rows)]);
   const figures = (select: (rows: readonly Row[]) => Row[]) =>
     MODES.map((mode) => geometricMean(select(measured(mode))).toFixed(1));
@@ -123,13 +131,13 @@ export function sectionOf(
     tables: [
       ...summaries,
       worst("The highest ratios at pipeline 1", unpipelined),
-      ...modes.map((mode) => everyRow(mode, measured(mode))),
+      ...modes.map((mode) => everyRow(mode, timed(mode))),
     ],
-    notes: [method, ...failed],
+    notes: [method, ...omitted, ...failed],
     goals,
     published: {
       name: "cliffs",
-      text: [measuredBy("cliffs", flags) + method, ...blocks, ...failed].join("\n\n"),
+      text: [measuredBy("cliffs", flags) + method, ...blocks, ...omitted, ...failed].join("\n\n"),
       readmeRows: commands === undefined ? readmeRows : {},
     },
   };

@@ -66,6 +66,18 @@ it("publishing fills the README's table, and keeps the figures that were not mea
   expect(readme()).toContain("replica | – | 0.8 | 2.0 |");
 });
 
+it("the report of commands lists a ring's SCAN apart from the means", () => {
+  const rows = Object.entries({ GET: 30, SCAN: 7000 }).map(([name, ringlet]) => ({
+    name,
+    mode: "ring" as const,
+    depth: 1,
+    times: { valkey: 10, ringlet },
+  }));
+  const { text } = sectionOf(rows, 1, optionsOf("--modes", "ring")).published!;
+  expect(text).toContain("| all operations at pipeline 1 | 3.00 |");
+  expect(text).toContain("takes 7000 µs instead of Valkey's 10 µs");
+});
+
 it("a ring of six needs few socket writes for pipelines that it can batch", async () => {
   const { tables } = await ringSizeBench(optionsOf("--members", "6"), () => {});
   const [cluster, byKey, plain, single] = tables[0]!.rows.map(([, value]) => Number(value));
