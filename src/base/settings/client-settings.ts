@@ -113,7 +113,7 @@ export const CLIENT_SETTINGS = {
     flag: "one-server",
     atRunTime: false,
     description:
-      "Make a strict cluster behind a load balancer act as one server. CLIENT LIST, KILL, UNBLOCK, PAUSE and TRACKING REDIRECT cover the clients of all members, and CONFIG SET changes maxmemory and some other limits on all members. In a strict cluster, --answer-as plain changes the default to yes. Set it on all members.",
+      "Make a strict cluster behind a load balancer act as one server. CLIENT LIST, KILL, UNBLOCK, PAUSE and TRACKING REDIRECT cover the clients of all members, and CONFIG SET changes maxmemory and some other limits on all members. In a strict cluster, the default is yes, unless it has shards or a flag for Sentinel or Cluster clients. Set it on all members.",
   },
   redisVersion: {
     type: "text",

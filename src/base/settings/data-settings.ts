@@ -30,7 +30,7 @@ export const DATA_SETTINGS = {
     flag: "strict",
     atRunTime: false,
     description:
-      "Databases to replicate with Raft: all, no for a ring, or a list of numbers such as 0,1. Strict databases are linearizable and support every command of a standalone node. If not set, a node takes the mode of its data directory or of its cluster, and a new cluster from --peers or --discover is strict. Ignored after `ringlet make-strict`, because the cluster then stores the list.",
+      "Databases to replicate with Raft: all, no for a ring, or a list of numbers such as 0,1. Strict databases are linearizable and support every command of a standalone node. If not set, a node takes the mode of its data directory or of its cluster, and a new cluster from --peers or --discover is strict. It asks for this flag (MODE_NEEDED) if its size or its other flags suggest a ring. Ignored after `ringlet make-strict`, because the cluster then stores the list.",
   },
   strictShards: {
     type: "boolean",
@@ -48,7 +48,7 @@ export const DATA_SETTINGS = {
     redisNames: ["appendfsync"],
     atRunTime: true,
     description:
-      "When writes to --data are synced to disk, which protects them from a power loss. always: before the reply. everysec: within a second. no: when the operating system decides. A process crash never loses an acknowledged write.",
+      "When writes to --data are synced to disk, which protects them from a power loss. always: before the reply. everysec: within a second. no: when the operating system decides. A process crash never loses an acknowledged write. Strict databases use always unless you set this.",
   },
   bucket: {
     type: "text",

@@ -7,9 +7,9 @@ import { until } from "../helpers/until.ts";
 const commandsOf = (heading: string) => blocksOf("docs/operations/backup.md", heading)[0]!.text;
 
 const cluster = (flags: string) => `
-SEEDS=127.0.0.1:7101:rack1:dc1:0,127.0.0.1:7102:rack2:dc1:0,127.0.0.1:7103:rack3:dc1:0
-for n in 1 2 3; do
-  npx ringlet serve --listen 127.0.0.1:700$n --stats-listen 127.0.0.1:720$n --data data/$n \\
+SEEDS=127.0.0.1:7102:rack2:dc1:0,127.0.0.1:7103:rack3:dc1:0,127.0.0.1:7104:rack4:dc1:0
+for n in 2 3 4; do
+  npx ringlet serve --listen 127.0.0.1:810$n --stats-listen 127.0.0.1:720$n --data data/$n \\
     --datacenter dc1 --rack rack$n --tokens 0 --dyn-listen 127.0.0.1:710$n --dyn-seeds $SEEDS \\
     ${flags} &
 done
@@ -17,7 +17,7 @@ done
 
 const START_COMMANDS = {
   "Standalone node":
-    "npx ringlet serve --listen 127.0.0.1:7001 --stats-listen 127.0.0.1:7201 --data data &\n",
+    "npx ringlet serve --listen 127.0.0.1:8102 --stats-listen 127.0.0.1:7202 --data data &\n",
   "Strict databases": cluster("--strict all"),
   Ring: cluster(""),
 };
@@ -26,7 +26,7 @@ const START_COMMANDS = {
 async function start(shell: PageShell, mode: keyof typeof START_COMMANDS, size: number) {
   const output = await shell.start(`${START_COMMANDS[mode]}jobs -p > pids; wait; echo all exited`);
   for (let n = 1; n <= size; n++) {
-    const url = `http://127.0.0.1:${await shell.port(7200 + n)}/readyz`;
+    const url = `http://127.0.0.1:${await shell.port(7201 + n)}/readyz`;
     const isReady = async () => (await fetch(url, { method: "HEAD" }).catch(() => {}))?.ok === true;
     await until(isReady, output);
   }
@@ -42,7 +42,7 @@ it.for([
   ["Ring", 3, "Exporting a ring"],
 ] as const)("docs/operations/backup.md: %s", async ([mode, size, exportSection], context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
-  const send = (command: string) => shell.run(`redis-cli -p ${7000 + size} ${command}`);
+  const send = (command: string) => shell.run(`redis-cli -p ${8101 + size} ${command}`);
   const expectOriginalData = async () => {
     expect(await send("GET greeting")).toBe('"hello"\n');
     expect(await send("EXPIRETIME greeting")).toBe("(integer) 99999999999\n");
@@ -55,7 +55,7 @@ it.for([
   await shell.run(commandsOf(exportSection));
   const [startEmpty, restoreAndCompare] = blocksOf("docs/operations/backup.md", "Testing a backup");
   await shell.start(`export RINGLET_CLUSTER_SECRET=0123456789abcdef\n${startEmpty!.text}`);
-  await shell.listens(7011);
+  await shell.listens(8112);
   expect(await shell.run(restoreAndCompare!.text)).toContain("equal: 2 keys are equal");
   await stop();
   await shell.run(commandsOf("Offline backup of the data directory"));

@@ -149,7 +149,7 @@ it("docs/interop/from-redis.md: data moves from redis-server and back", async (c
   await at(6379, "SET moved 1");
   await at(8102, "DEL 'a list'");
   // It prints names as they are, unless it prints to a terminal.
-  await shell.run(blocks("Migrate without downtime").replace("--scan", "--raw --scan"));
+  await shell.run(blocks("Move a cache key by key").replace("--scan", "--raw --scan"));
   expect(await at(6379, "DBSIZE")).toBe("(integer) 0\n");
   expect(await at(8102, "LRANGE 'a list' 0 -1")).toBe('1) "a"\n2) "b"\n');
   const [migrate, cutOver] = blocks("Migrate back to Redis").split("\n");
