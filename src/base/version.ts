@@ -1,2 +1,2 @@
 /** The version of this package. A test checks that it matches package.json. */
-export const RINGLET_VERSION = "0.9.0";
+export const RINGLET_VERSION = "0.10.0";
