@@ -11,6 +11,7 @@ import { requireProgram } from "../helpers/programs.ts";
 import { until } from "../helpers/until.ts";
 import { connectRedis, Writer } from "./history.ts";
 import { restartHere, startInProcess } from "./in-process.ts";
+import { PartitionedCluster } from "./partitions.ts";
 import { pauseReplica } from "./paused-replica.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
@@ -247,18 +248,25 @@ describe("two of three nodes", () => {
     expect(await ask(two, "SET a 2", "GET a")).toEqual(["+OK\r\n", "$1\r\n2\r\n"]);
   });
 
-  it("are paused, including the executor: a write fails at its deadline with an unknown outcome", async () => {
-    const { cluster, members } = await threeRacks([0, 1], "--link-timeout-ms", "20000");
-    const [one, two, three] = members;
+  it("are paused, including the executor: a write in flight has an unknown outcome, and the next one is not run", async () => {
+    const flags = [...QUORUM, "--link-timeout-ms", "20000"];
+    const network = await PartitionedCluster.start(places(3), flags, undefined, [0, 1]);
+    const { cluster } = network;
+    const [one, two, three] = cluster.members as unknown as Three;
     await ask(three, "SET before 1");
-    one.pause();
-    two.pause();
-    const replies = await three.withRequestTimeout(500, () => ask(three, "SET a 1"));
+    // No write is sent to an executor that has been quiet for 250 ms, so the pause must come later.
+    network.beforeDelivery("in-flight", () => {
+      one.pause();
+      two.pause();
+    });
+    const inFlight = await three.withRequestTimeout(1000, () => ask(three, "SET a in-flight"));
+    const heldBack = await three.withRequestTimeout(200, () => ask(three, "SET b held-back"));
     one.goOn();
     two.goOn();
-    expect(replies).toEqual([expect.stringMatching(/: the outcome of the write is unknown\r\n$/)]);
+    expect(inFlight).toEqual([expect.stringMatching(/: the outcome of the write is unknown\r\n$/)]);
+    expect(heldBack).toEqual([`${NO_QUORUM.replace("1 answered", "0 answered")}\r\n`]);
     expect(await ask(three, "SET a 2", "GET a")).toEqual(["+OK\r\n", "$1\r\n2\r\n"]);
     await cluster.equal();
-    expect(await one.sendAtOne(["GET", "a"])).toEqual(["$1\r\n2\r\n"]);
+    expect(await one.sendAtOne(["GET", "a"], ["GET", "b"])).toEqual(["$1\r\n2\r\n", "$-1\r\n"]);
   });
 });

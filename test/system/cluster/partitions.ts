@@ -24,6 +24,8 @@ export class PartitionedCluster {
   #pair: readonly number[] = [];
   /** The member whose input is held back, the writes that wait for it, and what it has sent since. */
   #held: { readonly member: number; readonly writes: (() => void)[]; sent: string } | undefined;
+  /** The arguments of beforeDelivery(), until its text is sent. */
+  #trigger: { readonly text: string; readonly action: () => void } | undefined;
 
   private constructor(racks: readonly string[]) {
     this.#racks = racks;
@@ -83,6 +85,11 @@ export class PartitionedCluster {
     };
   }
 
+  /** Runs `action` once, after a member has sent `text` and before another member receives it. */
+  beforeDelivery(text: string, action: () => void): void {
+    this.#trigger = { text, action };
+  }
+
   #isCut(ends: readonly number[]): boolean {
     if (ends.length === 2 && ends.every((end) => this.#pair.includes(end))) return true;
     return new Set(ends.map((end) => this.#side.includes(end))).size > 1;
@@ -129,6 +136,11 @@ export class PartitionedCluster {
     ] as const) {
       from.on("data", (bytes: Buffer) => {
         if (this.#isCut(ends)) return;
+        const trigger = this.#trigger;
+        if (trigger !== undefined && bytes.includes(trigger.text)) {
+          this.#trigger = undefined;
+          trigger.action();
+        }
         const [sender, receiver] = to === target ? [ends[1], ends[0]] : ends;
         const held = this.#held;
         if (held !== undefined && sender === held.member) held.sent += bytes.toString("latin1");
