@@ -12,8 +12,9 @@ import { type Issuer, issuerOf } from "../../unit/server/tickets/issuer.ts";
 import { type Cluster, type ClusterMember, freePorts } from "../helpers/cluster-harness.ts";
 import { CuttableProxy } from "../helpers/proxy.ts";
 import { until } from "../helpers/until.ts";
+import { leads } from "../strict/leads.ts";
 import { connect, error, isBlocked } from "./plain-client.ts";
-import { HIGH, LOW, leaderOf, startSharded, untilLeads } from "./sharded-cluster.ts";
+import { HIGH, LOW, leaderOf, startSharded } from "./sharded-cluster.ts";
 
 const OK = "+OK\r\n";
 /** The index of the only member that requires tickets. */
@@ -104,13 +105,25 @@ async function termAsLeader(member: ClusterMember): Promise<string | undefined> 
 }
 
 /**
- * Returns clients that are blocked at `leader`, or track a key there. After an election, they could
- * wait at another member, which would rightly serve them through the leader's kill.
+ * Transfers the leadership of HIGH to its preferred leader, so that a restarted member does not take
+ * over in the middle of a test. On a busy machine, a new process can count as slow. It then does not
+ * ask for the leadership and may give it up again, so tests find the leader with leaderOf().
  */
-async function clientsAt(leader: ClusterMember, stream: string) {
+async function settleLeadership(): Promise<void> {
+  const preferred = cluster.members[3]!;
+  await until(async () => {
+    await preferred.send(["RINGLET", "GROUP", "LEAD", `dc1/r2/${2 ** 31}`, "strict"]);
+    return leads(preferred);
+  });
+}
+
+/**
+ * Returns the leader of HIGH, and clients that are blocked or track a key there. After an election,
+ * they could wait at another member, which would rightly serve them through the leader's kill.
+ */
+async function clientsAtLeader(stream: string) {
   for (;;) {
-    // The preferred leader takes over again after the restart in the test before.
-    await until(async () => (await leaderOf(cluster, HIGH)) === leader);
+    const leader = await leaderOf(cluster, HIGH);
     const term = await termAsLeader(leader);
     const clients = await Promise.all([connect(entry), connect(entry), connect(entry)]);
     const [popper, reader, cache] = clients;
@@ -118,7 +131,9 @@ async function clientsAt(leader: ClusterMember, stream: string) {
     popper.begin(`BLPOP ${HIGH}none 0`);
     reader.begin(`XREAD BLOCK 0 STREAMS ${stream} $`);
     await isBlocked(entry, 2);
-    if (term !== undefined && term === (await termAsLeader(leader))) return clients;
+    if (term !== undefined && term === (await termAsLeader(leader))) {
+      return { leader, popper, reader, cache };
+    }
     for (const { raw } of clients) raw.close();
     await isBlocked(entry, 0);
   }
@@ -126,9 +141,9 @@ async function clientsAt(leader: ClusterMember, stream: string) {
 
 it("after a kill of the leader, reads succeed and no write has run twice", async () => {
   const stream = `${HIGH}stream`;
-  const leader = cluster.members[3]!;
-  const [popper, reader, cache] = await clientsAt(leader, stream);
+  await settleLeadership();
   const stop = await startLoad(`${HIGH}killed`);
+  const { leader, popper, reader, cache } = await clientsAtLeader(stream);
   await leader.kill();
   expect(await entry.send(["XADD", stream, "1-1", "field", "value"])).toEqual(["$3\r\n1-1\r\n"]);
   const { writes, reads, count } = await stop();
@@ -194,7 +209,7 @@ it("a ticket on a WebSocket limits the keys in all shards", async () => {
 });
 
 it("the writes of a WebSocket run once if its connection and a leader are lost", async () => {
-  await untilLeads(cluster.members[3]!);
+  await settleLeadership();
   const proxy = await CuttableProxy.start(webPorts[0]!);
   const edge = await edgeAt(proxy.port);
   const keys = [`${LOW}room`, `${HIGH}room`];
@@ -209,8 +224,9 @@ it("the writes of a WebSocket run once if its connection and a leader are lost",
   proxy.leadTo(webPorts[2]!);
   proxy.cut();
   counts.push(...(await unanswered));
+  const leader = await leaderOf(cluster, HIGH);
   const interrupted = increment(100);
-  await cluster.members[3]!.kill();
+  await leader.kill();
   counts.push(...(await interrupted));
   expect(counts).toEqual(counts.map((_, at) => 1 + (at >> 1)));
 });
