@@ -56,7 +56,7 @@ export interface Freeze {
   readonly port: number;
   /** Runs a command at a member that keeps running, until it succeeds. Resolves to the reply. */
   elsewhere(...command: string[]): Promise<string>;
-  freeze(): void;
+  freeze(): void | Promise<void>;
   thaw(): void;
   /** Called during the freeze. */
   meanwhile?(): Promise<void>;
@@ -91,7 +91,7 @@ export async function expectAbandonedCommandsDropped(server: Freeze): Promise<vo
     await until(async () => (await patient.ask("CLIENT LIST\r\n", "\n\r\n")).includes("flags=b"));
   }
 
-  server.freeze();
+  await server.freeze();
   // A signal takes effect a little later.
   await sleep(100);
   const late = await textClient(port);

@@ -7,7 +7,13 @@ import { Fleet } from "../autopilot/fleet.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { freePorts } from "../helpers/cluster-harness.ts";
 import { membersOf, startMachine, untilReady } from "../members/machine.ts";
-import { HIGH, leaderOf, slotOf, slotsAt, startSharded } from "../shards/sharded-cluster.ts";
+import {
+  HIGH,
+  restorePreferredLeader,
+  slotOf,
+  slotsAt,
+  startSharded,
+} from "../shards/sharded-cluster.ts";
 import { expectAbandonedCommandsDropped, FREEZE_MS, textClient, untilServedBy } from "./clients.ts";
 
 it.each([["is cancelled", FREEZE_MS], ...breadth([], [["loses its link", 4500] as const])])(
@@ -15,15 +21,14 @@ it.each([["is cancelled", FREEZE_MS], ...breadth([], [["loses its link", 4500] a
   async (_, freezeMs) => {
     const cluster = await startSharded({ processes: [3] });
     const frozen = cluster.members[3]!;
-    expect((await leaderOf(cluster, HIGH)).port).toBe(frozen.port);
     const slot = slotOf(HIGH);
     const { ports } = (await slotsAt(frozen)).find(({ from, to }) => from <= slot && slot <= to)!;
     const outside = cluster.members.find(({ port }) => !ports.includes(port))!;
-    const follower = cluster.members.find(({ port }) => port === ports[1])!;
+    const follower = cluster.members.find((one) => one !== frozen && ports.includes(one.port))!;
     await expectAbandonedCommandsDropped({
       port: outside.port,
       elsewhere: untilServedBy(follower),
-      freeze: () => frozen.pause(),
+      freeze: () => restorePreferredLeader(cluster).then(() => frozen.pause()),
       thaw: () => frozen.goOn(),
       freezeMs,
       isUnsent: false,

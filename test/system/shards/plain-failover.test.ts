@@ -12,9 +12,8 @@ import { type Issuer, issuerOf } from "../../unit/server/tickets/issuer.ts";
 import { type Cluster, type ClusterMember, freePorts } from "../helpers/cluster-harness.ts";
 import { CuttableProxy } from "../helpers/proxy.ts";
 import { until } from "../helpers/until.ts";
-import { leads } from "../strict/leads.ts";
 import { connect, error, isBlocked } from "./plain-client.ts";
-import { HIGH, LOW, leaderOf, startSharded } from "./sharded-cluster.ts";
+import { HIGH, LOW, leaderOf, restorePreferredLeader, startSharded } from "./sharded-cluster.ts";
 
 const OK = "+OK\r\n";
 /** The index of the only member that requires tickets. */
@@ -105,19 +104,6 @@ async function termAsLeader(member: ClusterMember): Promise<string | undefined> 
 }
 
 /**
- * Transfers the leadership of HIGH to its preferred leader, so that a restarted member does not take
- * over in the middle of a test. On a busy machine, a new process can count as slow. It then does not
- * ask for the leadership and may give it up again, so tests find the leader with leaderOf().
- */
-async function settleLeadership(): Promise<void> {
-  const preferred = cluster.members[3]!;
-  await until(async () => {
-    await preferred.send(["RINGLET", "GROUP", "LEAD", `dc1/r2/${2 ** 31}`, "strict"]);
-    return leads(preferred);
-  });
-}
-
-/**
  * Returns the leader of HIGH, and clients that are blocked or track a key there. After an election,
  * they could wait at another member, which would rightly serve them through the leader's kill.
  */
@@ -141,7 +127,7 @@ async function clientsAtLeader(stream: string) {
 
 it("after a kill of the leader, reads succeed and no write has run twice", async () => {
   const stream = `${HIGH}stream`;
-  await settleLeadership();
+  await restorePreferredLeader(cluster);
   const stop = await startLoad(`${HIGH}killed`);
   const { leader, popper, reader, cache } = await clientsAtLeader(stream);
   await leader.kill();
@@ -209,7 +195,7 @@ it("a ticket on a WebSocket limits the keys in all shards", async () => {
 });
 
 it("the writes of a WebSocket run once if its connection and a leader are lost", async () => {
-  await settleLeadership();
+  await restorePreferredLeader(cluster);
   const proxy = await CuttableProxy.start(webPorts[0]!);
   const edge = await edgeAt(proxy.port);
   const keys = [`${LOW}room`, `${HIGH}room`];

@@ -41,6 +41,19 @@ export const untilLeads = (member: ClusterMember): Promise<void> =>
     () => `a member did not become the leader; its log:\n${member.log}`,
   );
 
+/**
+ * Transfers the leadership of HIGH to its preferred leader in a cluster of the default size, and waits
+ * until the first member knows it. On a busy machine, a new process can count as slow. It then does
+ * not take over by itself, and may give the leadership up again after a second.
+ */
+export async function restorePreferredLeader(cluster: Cluster): Promise<void> {
+  const preferred = cluster.members[3]!;
+  await until(async () => {
+    await preferred.send(["RINGLET", "GROUP", "LEAD", `dc1/r2/${2 ** 31}`, "strict"]);
+    return (await leaderOf(cluster, HIGH)) === preferred;
+  });
+}
+
 export interface SlotRange {
   readonly from: number;
   readonly to: number;
