@@ -254,7 +254,8 @@ describe("two of three nodes", () => {
     const { cluster } = network;
     const [one, two, three] = cluster.members as unknown as Three;
     await ask(three, "SET before 1");
-    // No write is sent to an executor that has been quiet for 250 ms, so the pause must come later.
+    // A member holds a write back if its executor has been quiet for 250 ms, so the executor is
+    // paused only after the write has been sent.
     network.beforeDelivery("in-flight", () => {
       one.pause();
       two.pause();
@@ -264,7 +265,9 @@ describe("two of three nodes", () => {
     one.goOn();
     two.goOn();
     expect(inFlight).toEqual([expect.stringMatching(/: the outcome of the write is unknown\r\n$/)]);
-    expect(heldBack).toEqual([`${NO_QUORUM.replace("1 answered", "0 answered")}\r\n`]);
+    expect(heldBack).toEqual([
+      "-ERR Dynomite: Failed to achieve Quorum (2 of 3 needed, 0 answered)\r\n",
+    ]);
     expect(await ask(three, "SET a 2", "GET a")).toEqual(["+OK\r\n", "$1\r\n2\r\n"]);
     await cluster.equal();
     expect(await one.sendAtOne(["GET", "a"], ["GET", "b"])).toEqual(["$1\r\n2\r\n", "$-1\r\n"]);

@@ -104,8 +104,9 @@ async function termAsLeader(member: ClusterMember): Promise<string | undefined> 
 }
 
 /**
- * Returns the leader of HIGH, and clients that are blocked or track a key there. After an election,
- * they could wait at another member, which would rightly serve them through the leader's kill.
+ * Returns the leader of HIGH, two clients that are blocked there, and one that tracks a key there.
+ * Starts again if the leader changes meanwhile, because the clients could then be waiting at another
+ * member, and killing the leader would not affect them.
  */
 async function clientsAtLeader(stream: string) {
   for (;;) {
